@@ -1,26 +1,21 @@
 //! A server for a directory that answers like nginx, as the upstream of plain files. It records all requests, and misbehaves on demand.
 
 use std::fs::{self, File};
-use std::future::ready;
 use std::io::Read;
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
-use hyper::Request;
-use hyper::body::Incoming;
 use hyper::header::{IF_MODIFIED_SINCE, IF_NONE_MATCH};
-use parking_lot::Mutex;
 use percent_encoding::percent_decode_str;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 use toml::Table;
 
-use crate::http_server::{HttpServer, Reply};
+use crate::fake_upstream::{Behavior, Content, FakeUpstream, UpstreamRequest, rooted};
+use crate::http_server::Reply;
 use crate::scratch::{Scratch, test_name};
-use crate::upstream::UpstreamRequest;
-use crate::upstream_behavior::{Behavior, UpstreamFault};
 
 /// 2020-01-01, in seconds.
 const LONG_AGO: Duration = Duration::from_secs(1_577_836_800);
@@ -28,18 +23,23 @@ const LONG_AGO: Duration = Duration::from_secs(1_577_836_800);
 /// Dropping it closes all connections. Paths are not encoded, and their first slash is optional.
 #[derive(Debug)]
 pub struct FileServer {
-    server: HttpServer,
+    upstream: FakeUpstream<DirectoryContent>,
     root: PathBuf,
-    state: Arc<Mutex<State>>,
     /// The directory, if the server has created it.
     scratch: Option<Scratch>,
 }
 
-#[derive(Debug, Default)]
-struct State {
-    behavior: Behavior,
-    /// Each request as it was sent, such as `GET /a%2Bb`.
-    request_lines: Vec<String>,
+impl Deref for FileServer {
+    type Target = FakeUpstream<DirectoryContent>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.upstream
+    }
+}
+
+#[derive(Debug)]
+pub struct DirectoryContent {
+    root: PathBuf,
     writes: u32,
 }
 
@@ -55,20 +55,9 @@ impl FileServer {
     /// Serves this directory, and follows symbolic links in it. Others can change its files at any time.
     pub async fn serve(root: &Path) -> FileServer {
         fs::create_dir_all(root).expect("the directory can be created");
-        let state = Arc::new(Mutex::new(State::default()));
-        let (answering, directory) = (Arc::clone(&state), root.to_owned());
-        let answer = move |request| ready(answering.lock().answer(&directory, &request));
-        FileServer {
-            server: HttpServer::start(0, answer).await,
-            root: root.to_owned(),
-            state,
-            scratch: None,
-        }
-    }
-
-    /// The URL without a slash at its end.
-    pub fn url(&self) -> String {
-        self.server.url()
+        let upstream =
+            FakeUpstream::listen(DirectoryContent { root: root.to_owned(), writes: 0 }, 1).await;
+        FileServer { upstream, root: root.to_owned(), scratch: None }
     }
 
     pub fn root(&self) -> &Path {
@@ -88,7 +77,7 @@ impl FileServer {
     /// Adds a file or replaces it. The first is from 2020-01-01 00:00:00, and each later one is a minute newer.
     pub fn write(&self, path: &str, bytes: impl AsRef<[u8]>) {
         let earlier_writes = {
-            let mut state = self.state.lock();
+            let mut state = self.content();
             state.writes += 1;
             state.writes - 1
         };
@@ -100,7 +89,7 @@ impl FileServer {
     pub fn write_modified(&self, path: &str, bytes: impl AsRef<[u8]>, modified: SystemTime) {
         let place = self.root.join(path.trim_start_matches('/'));
         // No request sees a part of the file.
-        let _no_requests = self.state.lock();
+        let _no_requests = self.content();
         fs::create_dir_all(place.parent().expect("it is below the root")).expect("a directory");
         fs::write(&place, bytes).expect("the directory is writable");
         let dated = File::open(&place).and_then(|file| file.set_modified(modified));
@@ -111,57 +100,28 @@ impl FileServer {
         fs::remove_file(self.root.join(path.trim_start_matches('/'))).expect("the file exists");
     }
 
-    /// Returns this reply for a path, until the server recovers. It can redirect, hang or break off.
-    pub fn reply(&self, path: &str, reply: Reply) {
-        let mut state = self.state.lock();
-        state.behavior.replies.insert(rooted(path), reply);
-    }
-
-    /// Fails in this way, until the server recovers.
-    pub fn fail(&self, fault: UpstreamFault) {
-        self.state.lock().behavior.fault = Some(fault);
-    }
-
-    /// Ends the fault, and forgets all replies.
-    pub fn recover(&self) {
-        self.state.lock().behavior.recover();
-    }
-
-    /// All requests, with decoded paths that begin with a slash.
-    pub fn requests(&self) -> Vec<UpstreamRequest> {
-        self.state.lock().behavior.requests.clone()
-    }
-
     /// All requests as they were sent, such as `GET /a%2Bb`.
     pub fn request_lines(&self) -> Vec<String> {
-        self.state.lock().request_lines.clone()
+        self.requests().iter().map(|it| format!("{} {}", it.method, it.uri)).collect()
     }
 
     /// The number of requests for this path.
     pub fn count(&self, path: &str) -> usize {
         let counted = rooted(path);
-        self.state.lock().behavior.count(|other| other == counted)
+        self.upstream.count(|other| other == counted)
     }
 }
 
-impl State {
-    fn answer(&mut self, root: &Path, request: &Request<Incoming>) -> Reply {
-        let line = format!("{} {}", request.method(), request.uri());
-        self.request_lines.push(line);
-        let decoded = percent_decode_str(request.uri().path()).decode_utf8_lossy();
-        let received = UpstreamRequest {
-            path: decoded.into_owned(),
-            headers: request.headers().clone(),
-            at: Instant::now(),
-        };
-        if let Some(reply) = self.behavior.receive(&received) {
-            return reply;
-        }
+impl Content for DirectoryContent {
+    fn path(&self, sent: &str) -> String {
+        percent_decode_str(sent).decode_utf8_lossy().into_owned()
+    }
 
-        if received.path.split('/').any(|part| part == "..") {
+    fn answer(&mut self, request: &UpstreamRequest, behavior: &Behavior) -> Reply {
+        if request.path.split('/').any(|part| part == "..") {
             return Reply::status(400);
         }
-        let Some((bytes, modified)) = read(&root.join(received.path.trim_start_matches('/')))
+        let Some((bytes, modified)) = read(&self.root.join(request.path.trim_start_matches('/')))
         else {
             let page = Reply::body("<html><title>404 Not Found</title></html>");
             return page.with_status(404).header("content-type", "text/html");
@@ -170,19 +130,15 @@ impl State {
         let etag = format!("\"{:x}-{:x}\"", modified.unix_timestamp(), bytes.len());
         let rfc_2822 = modified.format(&Rfc2822).expect("a time of these days");
         let date = rfc_2822.replace("+0000", "GMT");
-        let reply = if is_unchanged(&received, &etag, &date) {
+        let reply = if is_unchanged(request, &etag, &date) {
             Reply::status(304)
         } else {
-            let damaged = self.behavior.damaged(&bytes);
+            let damaged = behavior.damaged(&bytes);
             let content = damaged.unwrap_or_else(|| Reply::body(bytes));
-            content.header("content-type", content_type(&received.path))
+            content.header("content-type", content_type(&request.path))
         };
         reply.header("etag", &etag).header("last-modified", &date)
     }
-}
-
-fn rooted(path: &str) -> String {
-    format!("/{}", path.trim_start_matches('/'))
 }
 
 /// Returns content and time of the same file, even if another one replaces it meanwhile.

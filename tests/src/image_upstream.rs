@@ -4,38 +4,29 @@
 mod samples;
 
 use std::collections::{BTreeMap, HashMap};
-use std::future::ready;
-use std::sync::Arc;
-use std::time::Instant;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use hyper::body::Incoming;
+use hyper::Method;
 use hyper::header::{ACCEPT, AUTHORIZATION};
-use hyper::{Method, Request};
-use parking_lot::Mutex;
 use reqwest::Url;
 use serde_json::{Value, json};
 use toml::Table;
 
-use crate::http_server::{HttpServer, Reply};
+use crate::fake_upstream::{Behavior, Content, FakeUpstream, UpstreamRequest};
+use crate::http_server::Reply;
 use crate::oci::{ImageContent, descriptor, digest_of};
-use crate::upstream::UpstreamRequest;
-use crate::upstream_behavior::{Behavior, UpstreamFault};
 pub use samples::{SampleImage, sample_images};
 
-/// Dropping it closes all connections, and fails the test if the host of the blobs has seen a token.
-#[derive(Debug)]
-pub struct ImageUpstream {
-    registry: HttpServer,
-    token_service: HttpServer,
-    blob_host: HttpServer,
-    state: Arc<Mutex<State>>,
-}
+const TOKEN_SERVICE: usize = 1;
+const BLOB_HOST: usize = 2;
+
+/// Dropping it fails the test if the host of the blobs has seen a token.
+pub type ImageUpstream = FakeUpstream<HubContent>;
 
 #[derive(Debug, Default)]
-struct State {
+pub struct HubContent {
     repositories: BTreeMap<String, Repository>,
     /// By digest.
     blobs: HashMap<String, Bytes>,
@@ -48,11 +39,7 @@ struct State {
     pulls: usize,
     pulls_max: Option<usize>,
     tag_checks: usize,
-    /// The number of `GET` requests for each blob, by digest.
-    downloads: HashMap<String, usize>,
-    has_leaked: bool,
     answers_head_like_ecr: bool,
-    behavior: Behavior,
 }
 
 #[derive(Debug, Default)]
@@ -64,26 +51,12 @@ struct Repository {
     blobs: Vec<String>,
 }
 
-type Handler = fn(&mut State, &Request<Incoming>) -> Reply;
-
 impl ImageUpstream {
     pub async fn start() -> ImageUpstream {
-        let state = Arc::new(Mutex::new(State::default()));
-        let serve = |handler: Handler| {
-            let answering = Arc::clone(&state);
-            HttpServer::start(0, move |request| ready(answering.lock().answer(&request, handler)))
-        };
-        let registry = serve(State::registry).await;
-        let token_service = serve(State::token).await;
-        let blob_host = serve(State::blob).await;
-        state.lock().realm = format!("{}/token", token_service.url());
-        state.lock().blob_url = blob_host.url();
-        ImageUpstream { registry, token_service, blob_host, state }
-    }
-
-    /// The URL without a slash at its end.
-    pub fn url(&self) -> String {
-        self.registry.url()
+        let upstream = FakeUpstream::listen(HubContent::default(), 3).await;
+        upstream.content().realm = format!("{}/token", upstream.url_of(TOKEN_SERVICE));
+        upstream.content().blob_url = upstream.url_of(BLOB_HOST);
+        upstream
     }
 
     /// The first part of the names of its images: `127.0.0.1:PORT`.
@@ -94,7 +67,7 @@ impl ImageUpstream {
     /// The settings of a mirror of this registry, for `upstream.NAME`.
     pub fn settings(&self) -> Table {
         // A mirror only connects to a private address if its settings name the host.
-        let hosts = vec![self.token_service.url(), self.blob_host.url()];
+        let hosts = vec![self.url_of(TOKEN_SERVICE), self.url_of(BLOB_HOST)];
         Table::from_iter([
             ("format".to_owned(), "image".into()),
             ("index".to_owned(), format!("{}/", self.url()).into()),
@@ -104,7 +77,7 @@ impl ImageUpstream {
 
     /// Adds an image, and points a tag to it. The earlier image of the tag keeps its digest.
     pub fn add(&self, repository: &str, tag: &str, content: &ImageContent) {
-        let mut state = self.state.lock();
+        let mut state = self.content();
         let tags = &mut state.store(repository, content).tags;
         tags.insert(tag.to_owned(), content.digest());
     }
@@ -119,85 +92,76 @@ impl ImageUpstream {
     }
 
     pub fn remove_tag(&self, repository: &str, tag: &str) {
-        let mut state = self.state.lock();
+        let mut state = self.content();
         let found = state.repositories.get_mut(repository);
         found.expect("the image was added").tags.remove(tag);
     }
 
     /// Like ECR Public, answers `HEAD` with 401 for a blob, and without the digest for a manifest.
     pub fn answer_head_like_ecr(&self) {
-        self.state.lock().answers_head_like_ecr = true;
+        self.content().answers_head_like_ecr = true;
     }
 
     /// Issues tokens only to this user.
     pub fn require_login(&self, user: &str, password: &str) {
         let encoded = STANDARD.encode(format!("{user}:{password}"));
-        self.state.lock().login = Some(format!("Basic {encoded}"));
+        self.content().login = Some(format!("Basic {encoded}"));
     }
 
     /// Allows this many more pulls. Then `GET` of a manifest returns 429, until the upstream recovers.
     pub fn limit_pulls(&self, pulls: usize) {
-        let mut state = self.state.lock();
+        let mut state = self.content();
         state.pulls_max = Some(state.pulls + pulls);
-    }
-
-    /// Fails in this way on all its hosts, until the upstream recovers.
-    pub fn fail(&self, fault: UpstreamFault) {
-        self.state.lock().behavior.fault = Some(fault);
     }
 
     /// Returns this reply instead of a blob, until the upstream recovers.
     pub fn reply_with_blob(&self, digest: &str, reply: Reply) {
-        let replies = &mut self.state.lock().behavior.replies;
-        replies.insert(format!("/data/{digest}"), reply);
-    }
-
-    /// Ends the fault and the limit, and forgets all replies.
-    pub fn recover(&self) {
-        let mut state = self.state.lock();
-        state.behavior.recover();
-        state.pulls_max = None;
-    }
-
-    /// All requests to all its hosts so far.
-    pub fn requests(&self) -> Vec<UpstreamRequest> {
-        self.state.lock().behavior.requests.clone()
+        self.reply(&format!("/data/{digest}"), reply);
     }
 
     /// The number of manifests that it has sent.
     pub fn pulls(&self) -> usize {
-        self.state.lock().pulls
+        self.content().pulls
     }
 
     /// The number of `HEAD` requests for manifests that it has.
     pub fn tag_checks(&self) -> usize {
-        self.state.lock().tag_checks
+        self.content().tag_checks
     }
 
     /// The number of downloads of a blob.
     pub fn blob_requests(&self, digest: &str) -> usize {
-        let state = self.state.lock();
-        state.downloads.get(digest).copied().unwrap_or_default()
+        let path = format!("/data/{digest}");
+        self.requests().iter().filter(|it| it.path == path && it.method == Method::GET).count()
     }
 
     pub fn token_requests(&self) -> usize {
-        self.state.lock().behavior.count(|path| path == "/token")
-    }
-
-    /// Whether the path of any request contained this text, in any case.
-    pub fn has_seen(&self, text: &str) -> bool {
-        self.state.lock().behavior.has_seen(text)
+        self.count(|path| path == "/token")
     }
 }
 
-impl Drop for ImageUpstream {
-    fn drop(&mut self) {
-        let is_fine = std::thread::panicking() || !self.state.lock().has_leaked;
-        assert!(is_fine, "the host of the blobs has seen a token");
+impl Content for HubContent {
+    fn answer(&mut self, request: &UpstreamRequest, behavior: &Behavior) -> Reply {
+        match request.host {
+            TOKEN_SERVICE => self.token(request),
+            BLOB_HOST => self.blob(request, behavior),
+            _ => self.registry(request),
+        }
+    }
+
+    fn recover(&mut self) {
+        self.pulls_max = None;
+    }
+
+    fn check(requests: &[UpstreamRequest]) {
+        // Clients in Go keep their token for another port of the same host.
+        for request in requests.iter().filter(|it| it.host == BLOB_HOST && is_from_mirror(it)) {
+            assert!(authorization(request).is_none(), "the host of the blobs has seen a token");
+        }
     }
 }
 
-impl State {
+impl HubContent {
     fn store(&mut self, name: &str, content: &ImageContent) -> &mut Repository {
         for part in &content.parts {
             self.store(name, part);
@@ -213,27 +177,11 @@ impl State {
         repository
     }
 
-    fn answer(&mut self, request: &Request<Incoming>, handler: Handler) -> Reply {
-        let received = UpstreamRequest {
-            path: request.uri().path().to_owned(),
-            headers: request.headers().clone(),
-            at: Instant::now(),
-        };
-        if let Some(digest) = received.path.strip_prefix("/data/") {
-            // Clients in Go keep their token for another port of the same host.
-            self.has_leaked |= authorization(request).is_some() && is_from_mirror(request);
-            let downloads = self.downloads.entry(digest.to_owned()).or_default();
-            *downloads += usize::from(request.method() == Method::GET);
-        }
-        let reply = self.behavior.receive(&received);
-        reply.unwrap_or_else(|| handler(self, request))
-    }
-
-    fn token(&mut self, request: &Request<Incoming>) -> Reply {
+    fn token(&mut self, request: &UpstreamRequest) -> Reply {
         if self.login.is_some() && self.login.as_deref() != authorization(request) {
             return Reply::json(401, &json!({"details": "wrong user or password"}));
         }
-        let url = Url::parse(&format!("http://localhost{}", request.uri())).expect("a URL");
+        let url = Url::parse(&format!("http://localhost{}", request.uri)).expect("a URL");
         let scope = url.query_pairs().find(|(name, _)| name == "scope");
         let repository = scope.and_then(|(_, scope)| Some(scope.split(':').nth(1)?.to_owned()));
         let token = format!("token-{}", self.tokens.len());
@@ -243,18 +191,18 @@ impl State {
         Reply::json(200, &answer)
     }
 
-    fn blob(&mut self, request: &Request<Incoming>) -> Reply {
-        let digest = request.uri().path().trim_start_matches("/data/");
+    fn blob(&self, request: &UpstreamRequest, behavior: &Behavior) -> Reply {
+        let digest = request.path.trim_start_matches("/data/");
         let Some(blob) = self.blobs.get(digest) else {
             return Reply::status(404);
         };
-        let damaged = self.behavior.damaged(blob);
+        let damaged = behavior.damaged(blob);
         damaged.unwrap_or_else(|| sized(blob))
     }
 
-    fn registry(&mut self, request: &Request<Incoming>) -> Reply {
+    fn registry(&mut self, request: &UpstreamRequest) -> Reply {
         let allowed = authorization(request).and_then(|token| self.tokens.get(token));
-        let path = request.uri().path().trim_start_matches("/v2/");
+        let path = request.path.trim_start_matches("/v2/");
         let mut parts = path.rsplitn(3, '/');
         let (Some(last), Some(kind), Some(name)) = (parts.next(), parts.next(), parts.next())
         else {
@@ -273,7 +221,7 @@ impl State {
                 let manifest = repository.manifests.get(digest).cloned();
                 self.manifest(request, manifest)
             }
-            "blobs" if self.answers_head_like_ecr && request.method() == Method::HEAD => {
+            "blobs" if self.answers_head_like_ecr && request.method == Method::HEAD => {
                 error(401, "DENIED")
             }
             "blobs" if repository.blobs.iter().any(|digest| digest == last) => {
@@ -288,12 +236,12 @@ impl State {
         }
     }
 
-    fn manifest(&mut self, request: &Request<Incoming>, found: Option<(&str, Bytes)>) -> Reply {
-        let accepted = format!("{:?}", Vec::from_iter(request.headers().get_all(ACCEPT)));
+    fn manifest(&mut self, request: &UpstreamRequest, found: Option<(&str, Bytes)>) -> Reply {
+        let accepted = format!("{:?}", Vec::from_iter(request.headers.get_all(ACCEPT)));
         let Some((media_type, bytes)) = found.filter(|(kind, _)| accepted.contains(*kind)) else {
             return error(404, "MANIFEST_UNKNOWN");
         };
-        let is_pull = request.method() == Method::GET;
+        let is_pull = request.method == Method::GET;
         let reply = if is_pull && self.pulls_max == Some(self.pulls) {
             error(429, "TOOMANYREQUESTS").header("retry-after", "3600")
         } else {
@@ -347,11 +295,11 @@ fn error(status: u16, code: &str) -> Reply {
     Reply::json(status, &errors)
 }
 
-fn authorization(request: &Request<Incoming>) -> Option<&str> {
-    request.headers().get(AUTHORIZATION)?.to_str().ok()
+fn authorization(request: &UpstreamRequest) -> Option<&str> {
+    request.headers.get(AUTHORIZATION)?.to_str().ok()
 }
 
-fn is_from_mirror(request: &Request<Incoming>) -> bool {
-    let agent = request.headers().get("user-agent");
+fn is_from_mirror(request: &UpstreamRequest) -> bool {
+    let agent = request.headers.get("user-agent");
     agent.is_some_and(|agent| agent.as_bytes().starts_with(b"cratekeeper/"))
 }

@@ -1,44 +1,32 @@
 //! A public npm registry, for tests. It serves packages on this machine, records all requests, and misbehaves on demand.
 
 use std::collections::BTreeMap;
-use std::future::ready;
-use std::sync::Arc;
-use std::time::Instant;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
-use hyper::Request;
-use hyper::body::Incoming;
-use parking_lot::Mutex;
 use serde_json::{Value, json};
 use sha1::Sha1;
 use sha2::{Digest, Sha512};
 use toml::Table;
 
-use crate::http_server::{HttpServer, Reply};
+use crate::fake_upstream::{Behavior, Content, FakeUpstream, LONG_AGO, UpstreamRequest, not_found};
+use crate::http_server::Reply;
 use crate::npm_package::NpmPackage;
-use crate::upstream::UpstreamRequest;
-use crate::upstream_behavior::{Behavior, LONG_AGO, UpstreamFault, not_found};
 
 const KEYS: &str = "/-/npm/v1/keys";
 const ATTESTATIONS: &str = "/-/npm/v1/attestations/";
 const PROVENANCE: &str = "https://slsa.dev/provenance/v1";
 
-/// Dropping it closes all connections.
-#[derive(Debug)]
-pub struct NpmUpstream {
-    server: HttpServer,
-    state: Arc<Mutex<State>>,
-}
+/// In the paths of its requests, `@` and `/` are not escaped.
+pub type NpmUpstream = FakeUpstream<NpmContent>;
 
 #[derive(Debug, Default)]
-struct State {
+pub struct NpmContent {
     /// By the name of the package.
     documents: BTreeMap<String, Value>,
     /// Tarballs, attestations and keys, by path.
     files: BTreeMap<String, Bytes>,
-    behavior: Behavior,
 }
 
 impl NpmUpstream {
@@ -50,19 +38,9 @@ impl NpmUpstream {
     }
 
     pub async fn start() -> NpmUpstream {
-        let state = Arc::new(Mutex::new(State::default()));
         let keys = json!({"keys": [{"expires": null, "keyid": "SHA256:test", "key": "dGVzdA=="}]});
-        let file = Bytes::from(keys.to_string());
-        state.lock().files.insert(KEYS.to_owned(), file);
-        let answering = Arc::clone(&state);
-        let answer = move |request| ready(answering.lock().answer(&request));
-        let server = HttpServer::start(0, answer).await;
-        NpmUpstream { server, state }
-    }
-
-    /// The URL without a slash at its end.
-    pub fn url(&self) -> String {
-        self.server.url()
+        let files = BTreeMap::from([(KEYS.to_owned(), Bytes::from(keys.to_string()))]);
+        FakeUpstream::listen(NpmContent { files, documents: BTreeMap::new() }, 1).await
     }
 
     /// The settings of a mirror of this registry, for `upstream.NAME`.
@@ -93,7 +71,7 @@ impl NpmUpstream {
             "signatures": [{"keyid": "SHA256:test", "sig": "dGVzdA=="}],
         });
 
-        let mut state = self.state.lock();
+        let mut state = self.content();
         state.files.insert(path, tarball.clone());
         let document = state.documents.entry(name.clone()).or_insert_with(
             || json!({"_id": name, "name": name, "readme": "For people", "time": {"created": time}}),
@@ -114,7 +92,7 @@ impl NpmUpstream {
                 json!({"url": url, "provenance": {"predicateType": PROVENANCE}});
         });
         let all = json!({"attestations": [{"predicateType": PROVENANCE, "bundle": {}}]});
-        self.state.lock().files.insert(path, all.to_string().into());
+        self.content().files.insert(path, all.to_string().into());
         all
     }
 
@@ -130,17 +108,17 @@ impl NpmUpstream {
                 None => json!({}),
             };
         });
-        self.state.lock().files.remove(&package.tarball_path());
+        self.content().files.remove(&package.tarball_path());
     }
 
     pub fn document(&self, name: &str) -> Value {
-        let document = self.state.lock().documents.get(name).cloned();
+        let document = self.content().documents.get(name).cloned();
         document.unwrap_or_else(|| panic!("the upstream has no package `{name}`"))
     }
 
     /// Replaces a document, for example with an older one.
     pub fn write_document(&self, name: &str, document: Value) {
-        let mut state = self.state.lock();
+        let mut state = self.content();
         state.documents.insert(name.to_owned(), document);
     }
 
@@ -152,29 +130,12 @@ impl NpmUpstream {
 
     /// Returns this reply instead of a document, until the upstream recovers.
     pub fn reply_with_document(&self, name: &str, reply: Reply) {
-        let mut state = self.state.lock();
-        state.behavior.replies.insert(format!("/{name}"), reply);
+        self.reply(name, reply);
     }
 
     /// Returns this reply instead of a tarball, until the upstream recovers.
     pub fn reply_with_tarball(&self, package: &NpmPackage, reply: Reply) {
-        let mut state = self.state.lock();
-        state.behavior.replies.insert(package.tarball_path(), reply);
-    }
-
-    /// Fails in this way, until the upstream recovers.
-    pub fn fail(&self, fault: UpstreamFault) {
-        self.state.lock().behavior.fault = Some(fault);
-    }
-
-    /// Ends the fault, and forgets all replies.
-    pub fn recover(&self) {
-        self.state.lock().behavior.recover();
-    }
-
-    /// All requests so far. In their paths, `@` and `/` are not escaped.
-    pub fn requests(&self) -> Vec<UpstreamRequest> {
-        self.state.lock().behavior.requests.clone()
+        self.reply(&package.tarball_path(), reply);
     }
 
     /// The number of requests for the document of a package.
@@ -186,37 +147,23 @@ impl NpmUpstream {
     pub fn tarball_requests(&self) -> usize {
         self.count(|path| path.ends_with(".tgz"))
     }
-
-    /// Whether the path of any request contained this text, in any case.
-    pub fn has_seen(&self, text: &str) -> bool {
-        self.state.lock().behavior.has_seen(text)
-    }
-
-    fn count(&self, counts: impl Fn(&str) -> bool) -> usize {
-        self.state.lock().behavior.count(counts)
-    }
 }
 
-impl State {
-    fn answer(&mut self, request: &Request<Incoming>) -> Reply {
-        let path = request.uri().path().replace("%40", "@");
-        let received = UpstreamRequest {
-            path: path.replace("%2f", "/").replace("%2F", "/"),
-            headers: request.headers().clone(),
-            at: Instant::now(),
-        };
-        if let Some(reply) = self.behavior.receive(&received) {
-            return reply;
-        }
-        if let Some(file) = self.files.get(&received.path) {
-            let damaged = self.behavior.damaged(file);
+impl Content for NpmContent {
+    fn path(&self, sent: &str) -> String {
+        sent.replace("%40", "@").replace("%2f", "/").replace("%2F", "/")
+    }
+
+    fn answer(&mut self, request: &UpstreamRequest, behavior: &Behavior) -> Reply {
+        if let Some(file) = self.files.get(&request.path) {
+            let damaged = behavior.damaged(file);
             return damaged.unwrap_or_else(|| Reply::body(file.clone()));
         }
-        let Some(document) = self.documents.get(&received.path[1..]) else {
+        let Some(document) = self.documents.get(&request.path[1..]) else {
             return not_found();
         };
         let json = Bytes::from(document.to_string());
-        let reply = self.behavior.document(json, &received);
+        let reply = behavior.document(json, request);
         reply.header("content-type", "application/json")
     }
 }

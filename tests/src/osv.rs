@@ -2,20 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::future::ready;
+use std::ops::Deref;
 use std::path::Path;
-use std::sync::Arc;
 
 use bytes::Bytes;
-use hyper::Request;
-use hyper::body::Incoming;
-use parking_lot::Mutex;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::http_server::{HttpServer, Reply};
-use crate::upstream::like_a_cdn;
+use crate::fake_upstream::{Behavior, Content, FakeUpstream, UpstreamRequest, like_a_cdn};
+use crate::http_server::Reply;
 use crate::wheel::zip;
 
 const ECOSYSTEMS: [&str; 9] =
@@ -149,34 +145,30 @@ impl OsvReport {
 
 /// Dropping it closes all connections.
 #[derive(Debug)]
-pub struct OsvDatabase {
-    server: HttpServer,
-    state: Arc<Mutex<State>>,
+pub struct OsvDatabase(FakeUpstream<OsvContent>);
+
+impl Deref for OsvDatabase {
+    type Target = FakeUpstream<OsvContent>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
 }
 
 #[derive(Debug, Default)]
-struct State {
+pub struct OsvContent {
     /// The one that has changed last comes first.
     reports: Vec<Value>,
     /// The time of the last change.
     changed_seconds: i64,
     /// By path.
     files: BTreeMap<String, Bytes>,
-    /// Replaces every answer.
-    reply: Option<Reply>,
-    /// An ecosystem whose files get 503.
-    failing: Option<String>,
-    requests: Vec<String>,
 }
 
 impl OsvDatabase {
     /// Starts a database with one report for each ecosystem, about a package that no test uses.
     pub async fn start() -> OsvDatabase {
-        let state = Arc::new(Mutex::new(State::default()));
-        let answering = Arc::clone(&state);
-        let answer = move |request| ready(answering.lock().answer(&request));
-        let server = HttpServer::start(0, answer).await;
-        let database = OsvDatabase { server, state };
+        let database = OsvDatabase(FakeUpstream::listen(OsvContent::default(), 1).await);
         database.add(OsvReport::malware("MAL-2020-1", "never-used", &[]));
         database.add(OsvReport::malware("MAL-2020-2", "never-used", &[]).python());
 
@@ -194,7 +186,7 @@ impl OsvDatabase {
             )
         });
         // They share one time, because that of the last change must not run ahead of the clock.
-        let mut state = database.state.lock();
+        let mut state = database.content();
         let time = state.reports[1]["modified"].clone();
         let others = formats.chain(releases);
         state.reports.extend(others.map(|it| it.field("modified", time.clone()).0));
@@ -205,12 +197,12 @@ impl OsvDatabase {
 
     /// The value for `policy.osv`.
     pub fn url(&self) -> String {
-        format!("{}/", self.server.url())
+        format!("{}/", self.0.url())
     }
 
     /// Adds a report, or replaces the one with its ID.
     pub fn add(&self, report: OsvReport) {
-        let mut state = self.state.lock();
+        let mut state = self.content();
         // Nodes compare these times in whole seconds.
         let now = OffsetDateTime::now_utc().unix_timestamp();
         state.changed_seconds = now.max(state.changed_seconds + 1);
@@ -224,14 +216,14 @@ impl OsvDatabase {
 
     /// Loses a report without withdrawing it.
     pub fn forget(&self, id: &str) {
-        let mut state = self.state.lock();
+        let mut state = self.content();
         state.reports.retain(|known| known["id"] != id);
         state.files = files(&state.reports);
     }
 
     /// Dates all reports of a format such as `Go` years back, as in a folder that no one renews.
     pub fn backdate(&self, ecosystem: &str) {
-        let mut state = self.state.lock();
+        let mut state = self.content();
         for report in &mut state.reports {
             if report["affected"][0]["package"]["ecosystem"] == ecosystem {
                 report["modified"] = json!("2020-01-01T00:00:00Z");
@@ -247,7 +239,7 @@ impl OsvDatabase {
             fs::create_dir_all(&folder).expect("the test's directory is writable");
             let new = directory.join("incomplete");
             let path = format!("/{ecosystem}/all.zip");
-            fs::write(&new, &self.state.lock().files[&path]).expect("it is writable");
+            fs::write(&new, &self.content().files[&path]).expect("it is writable");
             fs::rename(new, folder.join("all.zip")).expect("it is writable");
         }
         directory.display().to_string()
@@ -255,37 +247,31 @@ impl OsvDatabase {
 
     /// Returns this reply for all requests, until the database recovers.
     pub fn reply(&self, reply: Reply) {
-        self.state.lock().reply = Some(reply);
+        self.0.reply("/", reply);
     }
 
-    /// Returns 503 for the files of `npm` or `PyPI`, until the database recovers.
+    /// Returns 503 only for the files of `npm` or `PyPI`, until the database recovers.
     pub fn fail_for(&self, ecosystem: &str) {
-        self.state.lock().failing = Some(format!("/{ecosystem}/"));
-    }
-
-    pub fn recover(&self) {
-        let mut state = self.state.lock();
-        (state.reply, state.failing) = (None, None);
+        self.recover();
+        self.0.reply(&format!("/{ecosystem}/"), Reply::status(503));
     }
 
     /// The paths of all requests so far.
     pub fn requests(&self) -> Vec<String> {
-        self.state.lock().requests.clone()
+        self.0.requests().into_iter().map(|request| request.path).collect()
     }
 }
 
-impl State {
-    fn answer(&mut self, request: &Request<Incoming>) -> Reply {
-        let path = request.uri().path();
-        self.requests.push(path.to_owned());
-        if self.failing.as_ref().is_some_and(|it| path.starts_with(it)) {
-            return Reply::status(503);
-        }
-        match (&self.reply, self.files.get(path)) {
-            (Some(reply), _) => reply.clone(),
-            (None, Some(archive)) if path.ends_with("/all.zip") => Reply::body(archive.clone()),
-            (None, Some(file)) => like_a_cdn(file, request.headers()),
-            (None, None) => Reply::status(404),
+impl Content for OsvContent {
+    fn is_replaced(path: &str, pattern: &str) -> bool {
+        path.starts_with(pattern)
+    }
+
+    fn answer(&mut self, request: &UpstreamRequest, _: &Behavior) -> Reply {
+        match self.files.get(&request.path) {
+            Some(archive) if request.path.ends_with("/all.zip") => Reply::body(archive.clone()),
+            Some(file) => like_a_cdn(file, &request.headers),
+            None => Reply::status(404),
         }
     }
 }

@@ -1,33 +1,20 @@
 //! A public index of Python packages, for tests. It serves real files on this machine, records all requests, and misbehaves on demand.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::ready;
-use std::sync::Arc;
-use std::time::Instant;
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
-use hyper::Request;
-use hyper::body::Incoming;
 use hyper::header::{ACCEPT, HeaderName, RANGE};
-use parking_lot::Mutex;
 use serde_json::{Value, json};
 use toml::Table;
 
-use crate::http_server::{HttpServer, Reply};
+use crate::fake_upstream::{Behavior, Content, FakeUpstream, LONG_AGO, UpstreamRequest, not_found};
+use crate::http_server::Reply;
 use crate::python_file::PythonFile;
-use crate::upstream::UpstreamRequest;
-use crate::upstream_behavior::{Behavior, LONG_AGO, UpstreamFault, not_found};
 
 const JSON: &str = "application/vnd.pypi.simple.v1+json";
 
-/// Dropping it closes all connections.
-#[derive(Debug)]
-pub struct PypiUpstream {
-    server: HttpServer,
-    second_host: Option<HttpServer>,
-    state: Arc<Mutex<State>>,
-}
+pub type PypiUpstream = FakeUpstream<PypiContent>;
 
 /// What PyPI has, and some proxies in front of it lack.
 #[derive(Debug, Clone, Copy)]
@@ -48,7 +35,7 @@ impl PypiFeatures {
 }
 
 #[derive(Debug)]
-struct State {
+pub struct PypiContent {
     features: PypiFeatures,
     /// By the name of the package.
     documents: BTreeMap<String, Value>,
@@ -56,7 +43,6 @@ struct State {
     files: BTreeMap<String, Bytes>,
     /// The version that each file belongs to, by its name.
     versions: BTreeMap<String, String>,
-    behavior: Behavior,
 }
 
 impl PypiUpstream {
@@ -72,31 +58,18 @@ impl PypiUpstream {
     }
 
     pub async fn start_with(features: PypiFeatures) -> PypiUpstream {
-        let state = Arc::new(Mutex::new(State {
+        let content = PypiContent {
             features,
             documents: BTreeMap::new(),
             files: BTreeMap::new(),
             versions: BTreeMap::new(),
-            behavior: Behavior::default(),
-        }));
-        let answering = Arc::clone(&state);
-        let answer = move |request| ready(answering.lock().answer(&request));
-        let second_host = if features.second_host {
-            Some(HttpServer::start(0, answer.clone()).await)
-        } else {
-            None
         };
-        PypiUpstream { server: HttpServer::start(0, answer).await, second_host, state }
-    }
-
-    /// The URL of the server with the lists, without a slash at its end.
-    pub fn url(&self) -> String {
-        self.server.url()
+        FakeUpstream::listen(content, 1 + usize::from(features.second_host)).await
     }
 
     /// The URL of the server with the files, without a slash at its end.
     pub fn files_url(&self) -> String {
-        self.second_host.as_ref().unwrap_or(&self.server).url()
+        self.url_of(usize::from(self.content().features.second_host))
     }
 
     /// The URL of the index, with a slash at its end.
@@ -127,10 +100,11 @@ impl PypiUpstream {
     pub fn add_published(&self, file: impl Into<PythonFile>, time: &str) -> Bytes {
         let file: PythonFile = file.into();
         let path = path_of(&file.name);
-        let host = self.second_host.as_ref();
+        let host =
+            if self.content().features.second_host { self.url_of(1) } else { "../..".to_owned() };
         let mut entry = json!({
             "filename": file.name,
-            "url": host.map_or("../..".to_owned(), HttpServer::url) + &path,
+            "url": host + &path,
             "hashes": {"sha256": file.sha256()},
             "requires-python": file.requires_python,
             "size": file.bytes.len(),
@@ -140,7 +114,7 @@ impl PypiUpstream {
             "provenance": null,
         });
 
-        let mut state = self.state.lock();
+        let mut state = self.content();
         if let Some(metadata) = file.metadata.filter(|_| state.features.core_metadata) {
             let sha256 = Checksum::of(metadata.as_bytes()).to_string();
             entry["core-metadata"] = json!({"sha256": sha256});
@@ -174,13 +148,13 @@ impl PypiUpstream {
         let url = format!("{}{path}", self.url());
         self.edit_file(&file, |entry| entry["provenance"] = url.into());
         let all = json!({"version": 1, "attestation_bundles": [{"attestations": []}]});
-        self.state.lock().files.insert(path, all.to_string().into());
+        self.content().files.insert(path, all.to_string().into());
         all
     }
 
     /// Yanks all files of a version. The reason may be empty.
     pub fn yank(&self, name: &str, version: &str, reason: &str) {
-        self.state.lock().change_files(name, |files, versions| {
+        self.content().change_files(name, |files, versions| {
             for entry in files {
                 if versions[text(&entry["filename"])] == version {
                     entry["yanked"] = match reason {
@@ -194,25 +168,25 @@ impl PypiUpstream {
 
     /// Removes a version with all its files.
     pub fn remove(&self, name: &str, version: &str) {
-        let mut state = self.state.lock();
+        let mut state = self.content();
         state.remove(name, |_, its_version| its_version == version);
     }
 
     pub fn remove_file(&self, file: impl Into<PythonFile>) {
         let file: PythonFile = file.into();
-        let mut state = self.state.lock();
+        let mut state = self.content();
         state.remove(&file.package, |name, _| name == file.name);
     }
 
     /// The list of a package, as JSON.
     pub fn document(&self, name: &str) -> Value {
-        let document = self.state.lock().documents.get(name).cloned();
+        let document = self.content().documents.get(name).cloned();
         document.unwrap_or_else(|| panic!("the upstream has no package `{name}`"))
     }
 
     /// Replaces a document, for example with an older one.
     pub fn write_document(&self, name: &str, document: Value) {
-        let mut state = self.state.lock();
+        let mut state = self.content();
         state.documents.insert(name.to_owned(), document);
     }
 
@@ -234,36 +208,17 @@ impl PypiUpstream {
 
     /// Returns this reply instead of a document, until the upstream recovers.
     pub fn reply_with_document(&self, name: &str, reply: Reply) {
-        self.reply_to(format!("/simple/{name}/"), reply);
+        self.reply(&format!("/simple/{name}/"), reply);
     }
 
     /// Returns this reply instead of a file, until the upstream recovers.
     pub fn reply_with_file(&self, file: impl Into<PythonFile>, reply: Reply) {
-        self.reply_to(path_of(&file.into().name), reply);
+        self.reply(&path_of(&file.into().name), reply);
     }
 
     /// Returns this reply instead of the metadata of a wheel, until the upstream recovers.
     pub fn reply_with_metadata(&self, file: impl Into<PythonFile>, reply: Reply) {
-        self.reply_to(path_of(&file.into().name) + ".metadata", reply);
-    }
-
-    fn reply_to(&self, path: String, reply: Reply) {
-        self.state.lock().behavior.replies.insert(path, reply);
-    }
-
-    /// Fails in this way, until the upstream recovers.
-    pub fn fail(&self, fault: UpstreamFault) {
-        self.state.lock().behavior.fault = Some(fault);
-    }
-
-    /// Ends the fault, and forgets all replies.
-    pub fn recover(&self) {
-        self.state.lock().behavior.recover();
-    }
-
-    /// All requests to both hosts so far.
-    pub fn requests(&self) -> Vec<UpstreamRequest> {
-        self.state.lock().behavior.requests.clone()
+        self.reply(&format!("{}.metadata", path_of(&file.into().name)), reply);
     }
 
     /// The number of requests for the document of a package.
@@ -275,18 +230,22 @@ impl PypiUpstream {
     pub fn file_requests(&self) -> usize {
         self.count(|path| path.starts_with("/packages/") && !path.ends_with(".metadata"))
     }
+}
 
-    /// Whether the path of any request contained this text, in any case.
-    pub fn has_seen(&self, text: &str) -> bool {
-        self.state.lock().behavior.has_seen(text)
+impl Content for PypiContent {
+    fn path(&self, sent: &str) -> String {
+        sent.replace("%2B", "+").replace("%21", "!")
     }
 
-    fn count(&self, counts: impl Fn(&str) -> bool) -> usize {
-        self.state.lock().behavior.count(counts)
+    fn answer(&mut self, request: &UpstreamRequest, behavior: &Behavior) -> Reply {
+        match self.files.get(&request.path) {
+            Some(file) => behavior.damaged(file).unwrap_or_else(|| self.file(file, request)),
+            None => self.document(request, behavior).unwrap_or_else(not_found),
+        }
     }
 }
 
-impl State {
+impl PypiContent {
     /// Changes the files of a package, and then lists the versions that they have.
     fn change_files(
         &mut self,
@@ -317,25 +276,7 @@ impl State {
         }
     }
 
-    fn answer(&mut self, request: &Request<Incoming>) -> Reply {
-        let received = UpstreamRequest {
-            path: request.uri().path().replace("%2B", "+").replace("%21", "!"),
-            headers: request.headers().clone(),
-            at: Instant::now(),
-        };
-        if let Some(reply) = self.behavior.receive(&received) {
-            return reply;
-        }
-        match self.files.get(&received.path) {
-            Some(file) => self.file(file, &received),
-            None => self.document(&received).unwrap_or_else(not_found),
-        }
-    }
-
     fn file(&self, file: &Bytes, request: &UpstreamRequest) -> Reply {
-        if let Some(reply) = self.behavior.damaged(file) {
-            return reply;
-        }
         if !self.features.ranges {
             return Reply::body(file.clone());
         }
@@ -346,7 +287,7 @@ impl State {
         reply.header("accept-ranges", "bytes")
     }
 
-    fn document(&self, request: &UpstreamRequest) -> Option<Reply> {
+    fn document(&self, request: &UpstreamRequest, behavior: &Behavior) -> Option<Reply> {
         let name = request.path.strip_prefix("/simple/")?.strip_suffix('/')?;
         let document = self.documents.get(name)?;
         let (text, kind) = if self.features.json && header(request, ACCEPT).contains(JSON) {
@@ -354,7 +295,7 @@ impl State {
         } else {
             (html(document), "text/html")
         };
-        let reply = self.behavior.document(text.into(), request);
+        let reply = behavior.document(text.into(), request);
         Some(reply.header("content-type", kind))
     }
 }

@@ -1,52 +1,31 @@
 //! Another registry, for tests of mirrors. It serves crates on this machine, records all requests, and misbehaves on demand.
 
 use std::collections::BTreeMap;
-use std::future::ready;
-use std::sync::Arc;
-use std::time::Instant;
 
 use bytes::Bytes;
 use cratekeeper_domain::{Checksum, index_path};
-use hyper::body::Incoming;
-use hyper::header::{ACCEPT_ENCODING, IF_NONE_MATCH};
-use hyper::{HeaderMap, Request};
-use parking_lot::Mutex;
 use serde_json::{Value, json};
 use toml::Table;
 
-use crate::http_server::{HttpServer, Reply};
+use crate::fake_upstream::{Behavior, Content, FakeUpstream, UpstreamRequest, like_a_cdn};
+use crate::http_server::Reply;
 use crate::package::Package;
 use crate::public_registry::public_file;
-use crate::tar_bytes::gzip;
 
 /// Where Kellnr has its index.
 const KELLNR_INDEX: &str = "/api/v1/crates/";
+const SEARCH: &str = "/api/v1/crates";
 
 /// A registry with a sparse index. It has the crates that a test adds, and those of the public registry that are in this machine's
-/// cargo cache. Dropping it closes all connections.
-#[derive(Debug)]
-pub struct Upstream {
-    server: HttpServer,
-    shared: Arc<Shared>,
-}
+/// cargo cache. A reply applies to all paths that start with its path.
+pub type Upstream = FakeUpstream<CrateContent>;
 
-#[derive(Debug, Default)]
-struct Shared {
+#[derive(Debug)]
+pub struct CrateContent {
     /// Whether paths, search and downloads are those of Kellnr.
     is_kellnr: bool,
     /// What the test has added, by path.
-    files: Mutex<BTreeMap<String, Bytes>>,
-    /// Replies to paths that start with the text. The newest one counts.
-    replies: Mutex<Vec<(String, Reply)>>,
-    requests: Mutex<Vec<UpstreamRequest>>,
-}
-
-/// A request that the upstream has received.
-#[derive(Debug, Clone)]
-pub struct UpstreamRequest {
-    pub path: String,
-    pub headers: HeaderMap,
-    pub at: Instant,
+    files: BTreeMap<String, Bytes>,
 }
 
 impl Upstream {
@@ -60,24 +39,18 @@ impl Upstream {
     }
 
     async fn start_as(is_kellnr: bool) -> Upstream {
-        let shared = Arc::new(Shared { is_kellnr, ..Shared::default() });
-        let answering = Arc::clone(&shared);
-        let server = HttpServer::start(0, move |request| ready(answering.answer(&request))).await;
-        let url = server.url();
+        let upstream =
+            FakeUpstream::listen(CrateContent { is_kellnr, files: BTreeMap::new() }, 1).await;
+        let url = upstream.url();
         let downloads = if is_kellnr { "api/v1/crates/dl" } else { "crates" };
         let config = format!(r#"{{"dl":"{url}/{downloads}","api":"{url}"}}"#);
-        shared.write("/index/config.json", config);
-        Upstream { server, shared }
-    }
-
-    /// The URL without a slash at its end.
-    pub fn url(&self) -> String {
-        self.server.url()
+        upstream.content().write("/index/config.json", config);
+        upstream
     }
 
     /// The index URL for cargo.
     pub fn index(&self) -> String {
-        let path = if self.shared.is_kellnr { KELLNR_INDEX } else { "/index/" };
+        let path = if self.content().is_kellnr { KELLNR_INDEX } else { "/index/" };
         format!("sparse+{}{path}", self.url())
     }
 
@@ -86,12 +59,12 @@ impl Upstream {
         let users = logins.iter().map(|login| json!({"id": 1, "login": login}));
         let users = json!({ "users": users.collect::<Vec<_>>() });
         let path = format!("{KELLNR_INDEX}{name}/owners");
-        self.shared.write(&path, users.to_string());
+        self.content().write(&path, users.to_string());
     }
 
     /// Returns all files that the test has added to the index or to the downloads, by path.
     pub fn files(&self) -> BTreeMap<String, Bytes> {
-        self.shared.files.lock().clone()
+        self.content().files.clone()
     }
 
     /// The settings of a mirror of this registry, for `upstream.NAME`.
@@ -114,13 +87,13 @@ impl Upstream {
         let (name, version) = (&package.name, &package.version);
         let tarball = Bytes::from(tarball);
         let tarball_path = format!("/crates/{name}/{version}/download");
-        self.shared.write(&tarball_path, tarball.clone());
+        self.content().write(&tarball_path, tarball.clone());
 
         let checksum = Checksum::of(&tarball);
         let start = format!(r#"{{"name":"{name}","vers":"{version}","#);
         let rest = format!(r#""deps":[],"cksum":"{checksum}","features":{{}},"yanked":false"#);
         let line = format!(r#"{start}{rest},"pubtime":"{time}"}}"#);
-        let file = self.shared.added(&file_path(name)).unwrap_or_default();
+        let file = self.content().added(&file_path(name)).unwrap_or_default();
         let file = String::from_utf8_lossy(&file);
         let mut lines: Vec<&str> = file.lines().collect();
         match lines.iter_mut().find(|known| known.starts_with(&start)) {
@@ -133,19 +106,14 @@ impl Upstream {
 
     /// Returns the index file of a crate.
     pub fn file(&self, name: &str) -> String {
-        let file = self.shared.file(&file_path(name));
+        let file = self.content().file(&file_path(name));
         let file = file.unwrap_or_else(|| panic!("the upstream has no crate `{name}`"));
         String::from_utf8(file.into()).expect("index files are UTF-8")
     }
 
     /// Replaces the index file of a crate.
     pub fn write_file(&self, name: &str, text: &str) {
-        self.shared.write(&file_path(name), text.to_owned());
-    }
-
-    /// Returns this reply for all paths that start with `path`, until the upstream recovers.
-    pub fn reply(&self, path: &str, reply: Reply) {
-        self.shared.replies.lock().push((path.to_owned(), reply));
+        self.content().write(&file_path(name), text.to_owned());
     }
 
     /// Returns this reply instead of the index file of a crate.
@@ -153,71 +121,63 @@ impl Upstream {
         self.reply(&file_path(name), reply);
     }
 
-    /// Returns files again instead of replies.
-    pub fn recover(&self) {
-        self.shared.replies.lock().clear();
-    }
-
-    pub fn requests(&self) -> Vec<UpstreamRequest> {
-        self.shared.requests.lock().clone()
-    }
-
     /// The number of requests for the index file of a crate.
     pub fn file_requests(&self, name: &str) -> usize {
         let path = file_path(name);
-        self.count(|request| request.path == path)
+        self.count(|other| other == path)
     }
 
     /// The number of requests for tarballs.
     pub fn tarball_requests(&self) -> usize {
-        self.count(|request| request.path.starts_with("/crates/"))
-    }
-
-    fn count(&self, counts: impl Fn(&UpstreamRequest) -> bool) -> usize {
-        let requests = self.shared.requests.lock();
-        requests.iter().filter(|request| counts(request)).count()
+        self.count(|path| path.starts_with("/crates/"))
     }
 }
 
-impl Shared {
-    fn write(&self, path: &str, bytes: impl Into<Bytes>) {
-        self.files.lock().insert(path.to_owned(), bytes.into());
-    }
-
-    fn added(&self, path: &str) -> Option<Bytes> {
-        self.files.lock().get(path).cloned()
-    }
-
-    fn file(&self, path: &str) -> Option<Bytes> {
-        self.added(path).or_else(|| public_file(path).map(Bytes::from))
-    }
-
-    fn answer(&self, request: &Request<Incoming>) -> Reply {
-        let query = request.uri().query().unwrap_or_default();
-        let request = UpstreamRequest {
-            path: self.usual_path(request.uri().path()),
-            headers: request.headers().clone(),
-            at: Instant::now(),
-        };
-        let reply = if request.path == "/api/v1/crates" {
-            self.search(query)
-        } else {
-            self.reply(&request)
-        };
-        self.requests.lock().push(request);
-        reply
-    }
-
+impl Content for CrateContent {
     /// Returns the path that other registries have for the same.
-    fn usual_path(&self, path: &str) -> String {
-        let below = path.strip_prefix(KELLNR_INDEX);
-        match below.filter(|_| self.is_kellnr && self.added(path).is_none()) {
-            None => path.to_owned(),
+    fn path(&self, sent: &str) -> String {
+        match sent
+            .strip_prefix(KELLNR_INDEX)
+            .filter(|_| self.is_kellnr && self.added(sent).is_none())
+        {
+            None => sent.to_owned(),
             Some(path) => match path.strip_prefix("dl/") {
                 Some(download) => format!("/crates/{download}"),
                 None => format!("/index/{path}"),
             },
         }
+    }
+
+    fn is_replaced(path: &str, pattern: &str) -> bool {
+        path != SEARCH && path.starts_with(pattern)
+    }
+
+    fn answer(&mut self, request: &UpstreamRequest, _: &Behavior) -> Reply {
+        if request.path == SEARCH {
+            return self.search(request.uri.query().unwrap_or_default());
+        }
+        let is_index = request.path.starts_with("/index/");
+        match self.file(&request.path.replace("%2B", "+")) {
+            Some(file) if is_index => like_a_cdn(&file, &request.headers),
+            Some(tarball) => Reply::body(tarball),
+            None if is_index => Reply::status(404),
+            // As in the store of the public registry.
+            None => Reply::status(403),
+        }
+    }
+}
+
+impl CrateContent {
+    fn write(&mut self, path: &str, bytes: impl Into<Bytes>) {
+        self.files.insert(path.to_owned(), bytes.into());
+    }
+
+    fn added(&self, path: &str) -> Option<Bytes> {
+        self.files.get(path).cloned()
+    }
+
+    fn file(&self, path: &str) -> Option<Bytes> {
+        self.added(path).or_else(|| public_file(path).map(Bytes::from))
     }
 
     fn search(&self, query: &str) -> Reply {
@@ -230,8 +190,7 @@ impl Shared {
         if self.is_kellnr && word.is_empty() {
             return Reply::status(400);
         }
-        let files = self.files.lock();
-        let paths = files.keys().filter(|path| path.starts_with("/index/"));
+        let paths = self.files.keys().filter(|path| path.starts_with("/index/"));
         let names = paths.filter_map(|path| path.rsplit('/').next());
         let found: Vec<&str> =
             names.filter(|name| *name != "config.json" && name.contains(word)).collect();
@@ -245,42 +204,6 @@ impl Shared {
         let total = if self.is_kellnr { crates.len() } else { found.len() };
         Reply::json(200, &json!({ "crates": crates, "meta": { "total": total } }))
     }
-
-    fn reply(&self, request: &UpstreamRequest) -> Reply {
-        let path = &request.path;
-        let replies = self.replies.lock();
-        let wanted = replies.iter().rev().find(|(start, _)| path.starts_with(start));
-        if let Some((_, reply)) = wanted {
-            return reply.clone();
-        }
-        drop(replies);
-        let is_index = path.starts_with("/index/");
-        match self.file(&path.replace("%2B", "+")) {
-            Some(file) if is_index => like_a_cdn(&file, &request.headers),
-            Some(tarball) => Reply::body(tarball),
-            None if is_index => Reply::status(404),
-            // As in the store of the public registry.
-            None => Reply::status(403),
-        }
-    }
-}
-
-/// Returns a file with an ETag, and compressed for clients that accept it.
-pub(crate) fn like_a_cdn(file: &Bytes, headers: &HeaderMap) -> Reply {
-    // Old releases of Bundler require the MD5.
-    let md5 = cratekeeper_formats::gem::index::checksum(file);
-    let etag = format!("\"{md5}\"");
-    if headers.get(IF_NONE_MATCH).is_some_and(|known| *known == etag) {
-        return Reply::status(304).header("etag", &etag);
-    }
-    let accepted = headers.get(ACCEPT_ENCODING);
-    let accepted = accepted.and_then(|value| value.to_str().ok());
-    let reply = if accepted.is_some_and(|accepted| accepted.contains("gzip")) {
-        Reply::body(gzip(file)).header("content-encoding", "gzip")
-    } else {
-        Reply::body(file.clone())
-    };
-    reply.header("etag", &etag)
 }
 
 fn file_path(name: &str) -> String {
