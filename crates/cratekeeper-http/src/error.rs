@@ -8,7 +8,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use cratekeeper_api::PROBE_ANSWER;
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{TASK_PANICKED, with_causes};
 use cratekeeper_cluster::{Delay, ExecuteError, MembershipError, ReadError};
 use cratekeeper_domain::{Rejection, RejectionKind, UpstreamName};
 use cratekeeper_identity::IdentityFault;
@@ -31,8 +31,6 @@ use crate::limits::RETRY_AFTER_SECONDS;
 const X_CACHE: HeaderName = HeaderName::from_static("x-cache");
 /// npm prints this header of any answer.
 pub(crate) const NPM_NOTICE: HeaderName = HeaderName::from_static("npm-notice");
-/// What clients learn about a panic. The log has the cause.
-const PANIC_MESSAGE: &str = "internal error while answering the request";
 
 /// The reason why a request failed.
 #[derive(Debug)]
@@ -376,7 +374,7 @@ impl From<Rejection> for ApiError {
 impl From<JoinError> for ApiError {
     fn from(error: JoinError) -> ApiError {
         if error.is_panic() {
-            return ApiError::broken(PANIC_MESSAGE, error);
+            return ApiError::broken(TASK_PANICKED, error);
         }
         // A task is only canceled when the process stops.
         ApiError::unavailable("this node is shutting down; try again in a moment")
@@ -632,7 +630,7 @@ pub fn panicked(panic: Box<dyn Any + Send + 'static>) -> Response {
         .map(ToString::to_string)
         .or_else(|| panic.downcast_ref::<String>().cloned())
         .unwrap_or_else(|| "a panic without a message".to_owned());
-    ApiError::broken(PANIC_MESSAGE, message).into_response()
+    ApiError::broken(TASK_PANICKED, message).into_response()
 }
 
 /// Answers that the client's copy is current.

@@ -22,10 +22,7 @@ pub(crate) use slots::Slot;
 pub use space::{TakenSpace, UploadSpace};
 pub(crate) use streamed::StreamedFile;
 use tokio::sync::Semaphore;
-use tokio::task::JoinError;
 pub(crate) use turns::Turns;
-
-use crate::error::ApiError;
 
 /// Uploads to this node that are in progress.
 #[derive(Clone)]
@@ -45,16 +42,4 @@ impl Uploads {
             publications: Arc::default(),
         }
     }
-}
-
-/// Error for work on an upload that ended without a result.
-pub(crate) fn stopped(work: &str, error: JoinError) -> ApiError {
-    if error.is_panic() {
-        let sentence = format!("internal error while {work}");
-        return ApiError::broken(sentence, error);
-    }
-    // Without a panic, the only reason is that the process is stopping and starts no more work.
-    ApiError::unavailable(
-        "this node is shutting down. Nothing was published; try again in a moment",
-    )
 }

@@ -26,7 +26,7 @@ use crate::request::extractors::KnownReader;
 use crate::request::lookup::releases::resolve;
 use crate::request::lookup::{as_published, catch_up, owners};
 use crate::request::query::parameter;
-use crate::request::read_blocking::{compute_answer, read_blocking};
+use crate::request::read_blocking::read_blocking;
 
 /// Audit a release.
 ///
@@ -73,10 +73,10 @@ pub fn of_release<'a>(
         let parts = resolve(app, visibility, id, reference, None).await?;
         let published = as_published(app, id.clone())?;
 
-        let (shared, package, version) =
-            (Arc::clone(app), published.clone(), parts[0].release.clone());
-        let examining = read_blocking(move || {
-            let mut examiner = Examiner::new(&shared)?;
+        let package = published.clone();
+        let version = parts[0].release.clone();
+        let examining = read_blocking(app, move |app| {
+            let mut examiner = Examiner::new(app)?;
             Ok(Handle::current().block_on(examiner.of_release(&package, &version))?)
         });
         let dependencies = examining.await?;
@@ -131,11 +131,11 @@ pub(crate) async fn file(
 
     let received = receive(&app, &caller, request).await?;
     name_ecosystems(&app, &caller, &received).await?;
-    let (node, visible) = (Arc::clone(&app), visibility.clone());
-    let noting = read_blocking(move || {
+    let visible = visibility.clone();
+    let noting = read_blocking(&app, move |app| {
         for component in received.components() {
             if let Some(id) = component.package_id() {
-                note_locked(&node, Some(&caller), &visible, &id, &component.version)?;
+                note_locked(app, Some(&caller), &visible, &id, &component.version)?;
             }
         }
         Ok(received)
@@ -160,10 +160,7 @@ async fn compare(
     dismissals: Dismissals,
     all: bool,
 ) -> Result<AuditReport, ApiError> {
-    let app = Arc::clone(app);
-    let comparing =
-        compute_answer(move || Ok(audit(&app, &visibility, contents, &dismissals, all)?));
-    comparing.await
+    app.compute(move |app| Ok(audit(app, &visibility, contents, &dismissals, all)?)).await
 }
 
 fn wants_all(uri: &Uri) -> bool {

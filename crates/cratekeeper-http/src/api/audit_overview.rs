@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::audit_overview::AuditOverview;
+use cratekeeper_base::compute;
 use cratekeeper_domain::{Owner, TeamName};
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::sboms::{OverviewQuery, Verdicts};
@@ -15,7 +16,6 @@ use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::lookup::catch_up;
 use crate::request::query::parameter;
-use crate::request::read_blocking::compute_answer;
 
 /// List packages with vulnerable or unchecked releases.
 ///
@@ -57,5 +57,5 @@ pub(crate) async fn get(
     let verdicts = Verdicts::fresh(&app, visibility_for(&app, Some(&caller))).await;
     // Clients retry this error.
     verdicts.require_survey()?;
-    Ok(Json(compute_answer(move || Ok(verdicts.overview(&query)?)).await?))
+    Ok(Json(compute(move || verdicts.overview(&query)).await??))
 }

@@ -115,9 +115,7 @@ fn checksum(uri: &Uri) -> Result<Checksum, ApiError> {
 async fn verify(uri: &Uri, body: IncomingBody, bytes_max: usize) -> Result<Vec<u8>, ApiError> {
     let expected = checksum(uri)?;
     let bytes = body.read_up_to(bytes_max).await?;
-    let hashing = spawn_blocking(move || (Checksum::of(&bytes), bytes));
-    let broken = |error| ApiError::broken("cannot verify the body", error);
-    let (received, content) = hashing.await.map_err(broken)?;
+    let (received, content) = spawn_blocking(move || (Checksum::of(&bytes), bytes)).await?;
     must_match(received, expected)?;
     Ok(content)
 }
@@ -227,17 +225,16 @@ async fn for_each_package<T: Send + 'static>(
     read: impl Fn(&Cluster, &PublicId) -> Result<Vec<T>, ReadError> + Send + 'static,
 ) -> Result<Vec<T>, ApiError> {
     let (cluster, wanted) = (app.cluster.clone(), upstream.clone());
-    let reading = spawn_blocking(move || {
+    spawn_blocking(move || {
         let mut all = Vec::new();
         for id in BTreeSet::from_iter(cluster.public_packages()?.into_iter().chain(others)) {
             if *id.upstream() == wanted && is_public(&cluster, id.package())? {
                 all.extend(read(&cluster, &id)?);
             }
         }
-        Ok::<_, ReadError>(all)
-    });
-    let broken = |error| ApiError::broken("cannot list the public packages", error);
-    Ok(reading.await.map_err(broken)??)
+        Ok(all)
+    })
+    .await?
 }
 
 fn absent(key: &str) -> ApiError {

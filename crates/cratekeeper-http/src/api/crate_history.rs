@@ -45,10 +45,10 @@ pub(crate) async fn list(
     uri: Uri,
 ) -> Result<Json<CrateHistory>, ApiError> {
     let (limit, before) = (limit(uri.query())?, number(uri.query(), "before")?);
-    let reading = read_blocking(move || {
-        let krate = summary(&app, &visibility_for(&app, caller.as_ref()), &name)?;
-        let sees_tokens = caller.is_some_and(|caller| manages(&app, &caller, &krate));
-        crate_events(&app, &krate.name, sees_tokens, before, limit)
+    let reading = read_blocking(&app, move |app| {
+        let krate = summary(app, &visibility_for(app, caller.as_ref()), &name)?;
+        let sees_tokens = caller.is_some_and(|caller| manages(app, &caller, &krate));
+        crate_events(app, &krate.name, sees_tokens, before, limit)
     });
     let history = reading.await?;
     let next = history.last().map(|(earliest, _)| earliest.position);

@@ -81,11 +81,10 @@ pub async fn cached_packages(
     });
     let complete = upstreams.is_empty() || Box::pin(update(app)).await;
 
-    let shared = Arc::clone(app);
-    let selecting = read_blocking(move || {
-        let is_shown = |mirrored: &MirroredId| is_still_public(&shared, &visibility, mirrored);
+    let selecting = read_blocking(app, move |app| {
+        let is_shown = |mirrored: &MirroredId| is_still_public(app, &visibility, mirrored);
         let count = query.limit.unwrap_or(LIST_ITEMS_DEFAULT).min(LIST_ITEMS_MAX);
-        let index = shared.listings.cached_packages.index();
+        let index = app.listings.cached_packages.index();
         index.select(&query, count, &upstreams, &visibility, is_shown)
     });
     Ok(CachedPackageList { complete, ..selecting.await? })
@@ -136,9 +135,10 @@ pub async fn daily_downloads(
     app: &Arc<App>,
     upstream: Option<&str>,
 ) -> Result<MirrorDownloads, ApiError> {
-    let (upstreams, counts) = (selected(app, upstream)?, Arc::clone(&app.downloads));
+    let upstreams = selected(app, upstream)?;
     let first = OffsetDateTime::now_utc().date() - Duration::days(DAYS - 1);
-    let counted = read_blocking(move || Ok(counts.of_mirrors(&upstreams, first))).await?;
+    let counted =
+        read_blocking(app, move |app| Ok(app.downloads.of_mirrors(&upstreams, first))).await?;
 
     let mut sum = MirrorDownloads::default();
     for date in (0..DAYS).map(|later| first + Duration::days(later)) {

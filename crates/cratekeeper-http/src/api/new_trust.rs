@@ -235,9 +235,9 @@ async fn own_packages(
     caller: &Caller,
     patterns: &[Pattern],
 ) -> Result<Vec<PackageId>, ApiError> {
-    let (searched, account) = (Arc::clone(app), Arc::clone(&caller.account));
-    let found = read_blocking(move || {
-        let found = searched.cluster.packages_of(&account)?;
+    let account = Arc::clone(&caller.account);
+    let found = read_blocking(app, move |app| {
+        let found = app.cluster.packages_of(&account)?;
         found.ok_or_else(not_prepared)
     });
     let mut packages = found.await?;

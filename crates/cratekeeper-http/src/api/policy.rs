@@ -47,9 +47,7 @@ pub(crate) async fn show(
     let policy = app.cluster.policy()?;
     let etag = format!("\"{}\"", policy.changed);
     let render = move || Json(policy_to_api(&policy, keeps_denials)).into_response();
-    let rendered = spawn_blocking(render).await;
-    let json = rendered.map_err(|fault| ApiError::broken("cannot show the policy", fault))?;
-    Ok(([(ETAG, etag)], json))
+    Ok(([(ETAG, etag)], spawn_blocking(render).await?))
 }
 
 /// Replace the policy for mirrored crates.

@@ -4,11 +4,10 @@ use std::sync::Arc;
 
 use cratekeeper_api::policy_file::{parse_private_names, parse_rules};
 use cratekeeper_api::{self as api, Conditions};
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::limits::{DENIALS_MAX, EXCEPTIONS_MAX, RULES_MAX};
 use cratekeeper_domain::{Feature, Format, Pattern, Policy, Rule, validate_policy};
 use cratekeeper_mirror::public::PublicMirror;
-use cratekeeper_services::app::App;
+use cratekeeper_services::app::{App, UNLIMITED};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -44,9 +43,7 @@ pub(super) async fn read_policy(
     let json = body.read_up_to(bytes_max).await?;
     current.check_seen(seen)?;
 
-    let app = Arc::clone(app);
-    let parsed = spawn_blocking(move || parse(&app, &json, current)).await;
-    parsed.map_err(|fault| ApiError::broken("cannot read the policy", fault))?
+    app.read(&UNLIMITED, move |app| parse(app, &json, current)).await
 }
 
 fn parse(app: &App, json: &[u8], current: Arc<Policy>) -> Result<NewPolicy, ApiError> {

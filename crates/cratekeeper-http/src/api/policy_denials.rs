@@ -13,7 +13,7 @@ use cratekeeper_domain::{
     Event, Feature, Format, Pattern, PolicyCommand, PolicyEvent, Rule, Visibility, shown,
     validate_policy,
 };
-use cratekeeper_services::app::App;
+use cratekeeper_services::app::{App, UNLIMITED};
 use cratekeeper_services::listings::cached_packages;
 
 use crate::api::policy::check_added;
@@ -61,10 +61,9 @@ pub(crate) async fn change(
     validate(&change)?;
 
     let (visibility, dry_run) = (visibility_for(&app, Some(&caller)), change.dry_run);
-    let (shared, visible) = (Arc::clone(&app), visibility.clone());
-    let planned = spawn_blocking(move || plan(&shared, &visible, change)).await;
+    let visible = visibility.clone();
     let Plan { set, removed, without_denial, total_before } =
-        planned.map_err(|fault| ApiError::broken("cannot check the denials", fault))??;
+        app.read(&UNLIMITED, move |app| plan(app, &visible, change)).await?;
     let mut answer = ChangedDenials {
         denials: set.iter().map(rule_to_api).collect(),
         without_denial,

@@ -49,13 +49,13 @@ pub(crate) async fn replay(
     proposed.check_size(new.feature_level)?;
     let since = parameter(uri.query(), "since");
     let since_ms = since.map(|it| past::parse_since(&it, now_ms())).transpose()?;
-    let replayed = read_blocking(move || {
+    let replayed = read_blocking(&app, move |app| {
         let (proposed, now_ms) = (Arc::new(proposed), now_ms());
         let policies = [&current, &proposed];
         let mut replayed =
             app.public_uses().newly_refused(&[], policies, now_ms, LIST_ITEMS_MAX)?;
         if let Some(since_ms) = since_ms {
-            replayed.past = Some(past::replay(&app, policies, since_ms..now_ms)?);
+            replayed.past = Some(past::replay(app, policies, since_ms..now_ms)?);
         }
         Ok(replayed)
     });

@@ -57,13 +57,13 @@ pub(crate) async fn prove(
     let deadline = Instant::now() + app.settings.request_timeout;
     app.cluster.barrier(deadline).await?;
     let turn = TURN.acquire().await;
-    let proofs = read_blocking(move || {
+    let proofs = read_blocking(&app, move |app| {
         // Held until the log is free again, even if the client has disconnected.
         let _turn = turn;
         let versions: Vec<_> = wanted.versions.iter().filter_map(valid).collect();
         let known =
             seen.as_ref().map(|seen| SeenLog { history: seen.history(), size: seen.head.size });
-        let visibility = visibility_for(&app, caller.as_ref());
+        let visibility = visibility_for(app, caller.as_ref());
         let proven = app.cluster.prove_versions(&versions, known, &visibility)?;
         let continuity = continuity(seen.as_ref().map(|seen| seen.head), proven.since.as_ref());
         metrics::counter!("cratekeeper_log_checks_total", "outcome" => continuity.label())
@@ -73,7 +73,7 @@ pub(crate) async fn prove(
             let size = seen.map(|seen| seen.head.size);
             tracing::warn!(login, size, "a client has seen another version log");
         }
-        Ok(answer(&app, proven, continuity == Continuity::Continued))
+        Ok(answer(app, proven, continuity == Continuity::Continued))
     });
     Ok(Json(proofs.await?))
 }

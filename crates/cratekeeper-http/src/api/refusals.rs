@@ -70,8 +70,8 @@ pub async fn list_for(
     let mut known = app.refusals.all(app.cluster.time_ms()).await;
     (known.entries).retain(|it| upstream.is_none_or(|name| it.key.upstream == name));
 
-    let (app, caller) = (Arc::clone(app), caller.cloned());
-    let listing = read_blocking(move || {
+    let caller = caller.cloned();
+    read_blocking(app, move |app| {
         let has_scope = caller.as_ref().is_some_and(sees_logins);
         // The record can be older than the setting.
         let is_named =
@@ -79,7 +79,7 @@ pub async fn list_for(
         let mut list =
             RefusalList { refusals: Vec::new(), more: false, incomplete: !known.is_complete };
         for entries in rows(&known.entries) {
-            if !has_scope && !is_served(&app, caller.as_ref(), &entries[0].key)? {
+            if !has_scope && !is_served(app, caller.as_ref(), &entries[0].key)? {
                 continue;
             }
             if list.refusals.len() == limit {
@@ -89,8 +89,8 @@ pub async fn list_for(
             list.refusals.push(row_to_api(&entries, is_named));
         }
         Ok(list)
-    });
-    listing.await
+    })
+    .await
 }
 
 /// Groups entries by version and rule. The most recent row comes first, and so does the most recent entry of a row. No row is empty.

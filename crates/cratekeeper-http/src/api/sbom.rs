@@ -8,6 +8,7 @@ use axum::Json;
 use axum::extract::{Extension, Request, State};
 use axum::response::{IntoResponse, Response};
 use cratekeeper_api::{ReplacedSbom, SbomRelease, SbomUpload};
+use cratekeeper_base::compute;
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{
     AuditCommand, Checksum, Login, PackageId, SbomChange, SbomCommand, SbomObject, SbomOrigin,
@@ -34,7 +35,6 @@ use crate::request::extractors::KnownReader;
 use crate::request::lookup::as_published;
 use crate::request::lookup::releases::resolve;
 use crate::request::query::parameter;
-use crate::request::read_blocking::compute_answer;
 use crate::uploads::{Publication, UploadSpace, Uploads, receive_file, validate_file};
 
 const CYCLONEDX: &str = "application/vnd.cyclonedx+json";
@@ -170,9 +170,9 @@ pub fn cyclonedx_of<'a>(
             }
         }
 
-        let (app, visibility) = (Arc::clone(app), visibility.clone());
+        let visibility = visibility.clone();
         let subject = [id.to_string(), version.to_owned(), rfc3339(stored_at_ms)];
-        let writing = compute_answer(move || {
+        app.compute(move |app| {
             let mut hidden = BTreeSet::new();
             for component in all.components() {
                 if is_hidden(&app.cluster, &visibility, component)? {
@@ -181,8 +181,8 @@ pub fn cyclonedx_of<'a>(
             }
             all.retain(|component| !hidden.contains(component));
             Ok(all.to_cyclonedx(Some(subject.each_ref().map(String::as_str))))
-        });
-        writing.await
+        })
+        .await
     })
 }
 
@@ -243,11 +243,11 @@ pub(crate) async fn receive(
         Ok((bytes, turn, taken))
     });
     let (_, content) = reading.await?;
-    let parsing = compute_answer(move || {
+    compute(move || {
         let (bytes, _turn, _taken) = content;
         Ok(sbom::read(&bytes)?)
-    });
-    parsing.await
+    })
+    .await?
 }
 
 /// Lets the nodes maintain the advisories of all ecosystems in a list.
@@ -274,11 +274,9 @@ pub(crate) async fn store(
     name_ecosystems(app, caller, &list).await?;
 
     let packages = list.packages();
-    let file = compute_answer(move || {
-        let stored = list.into_stored().map(SpooledFile::in_memory);
-        stored.map_err(|error| ApiError::broken("cannot encode the list of contents", error))
-    })
-    .await?;
+    let file = compute(move || list.into_stored().map(SpooledFile::in_memory))
+        .await?
+        .map_err(|error| ApiError::broken("cannot encode the list of contents", error))?;
 
     let checksum = file.checksum;
     let publication = Publication {

@@ -51,12 +51,11 @@ pub(crate) async fn queue(
 
     // Otherwise, this node could return the image whose list another node has just stored.
     catch_up(&app).await?;
-    let here = Arc::clone(&app);
     let uses = app.downloads.last_uses(&app.cluster).await;
-    let candidates = read_blocking(move || {
+    let candidates = read_blocking(&app, move |app| {
         let may_list = |image: &ImageName| caller.require(Scope::Sbom, Some(&image.id())).is_ok();
-        let queue = &here.audit.sbom_queue;
-        Ok(queue.candidates(&here.cluster, &visibility, may_list, &uses)?)
+        let queue = &app.audit.sbom_queue;
+        Ok(queue.candidates(&app.cluster, &visibility, may_list, &uses)?)
     })
     .await?;
     let is_empty = candidates.is_empty();

@@ -89,8 +89,8 @@ async fn namespaces(app: &Arc<App>, caller: Option<&Caller>) -> Result<Vec<Strin
     let mut patterns = Vec::from_iter(all.filter(|it| !it.is_for_crates()).cloned());
 
     if caller.is_none_or(|it| check_listing(it).is_err()) && !patterns.is_empty() {
-        let (node, visibility) = (Arc::clone(app), visibility_for(app, caller));
-        patterns = read_blocking(move || with_packages(&node, &visibility, patterns)).await?;
+        let visibility = visibility_for(app, caller);
+        patterns = read_blocking(app, move |app| with_packages(app, &visibility, patterns)).await?;
     }
     Ok(patterns.iter().map(Pattern::to_string).collect())
 }

@@ -168,7 +168,7 @@ pub async fn version(
         return Err(not_recorded());
     }
     let sees_logins = caller.as_ref().is_some_and(sees_logins);
-    let reading = spawn_blocking(move || {
+    spawn_blocking(move || {
         let known_crate = app.cluster.upstream_crate(&krate)?;
         let recorded = known_crate.and_then(|mut recorded| recorded.versions.remove(&version));
         let Some(recorded) = recorded else {
@@ -197,12 +197,9 @@ pub async fn version(
         let all_uses = app.cluster.uses(&krate)?.into_iter();
         let uses = all_uses.filter(|first| first.version == version);
         answer.first_uses = uses.map(|first| first_use_to_api(&first, sees_logins)).collect();
-        Ok::<_, ApiError>(answer)
-    });
-    let version = reading
-        .await
-        .map_err(|error| ApiError::broken("cannot read the records of the crate", error))?;
-    Ok(Json(version?))
+        Ok(Json(answer))
+    })
+    .await?
 }
 
 /// Returns whether the caller may know which accounts use a mirrored crate.

@@ -55,18 +55,17 @@ pub struct Progress {
 
 /// Returns all webhooks in the configuration of this node, in order of their names.
 pub async fn all(app: &Arc<App>) -> Result<Vec<Progress>, ApiError> {
-    let webhooks =
-        app.webhooks.values().map(|webhook| progress(Arc::clone(app), Arc::clone(webhook)));
+    let webhooks = app.webhooks.values().map(|webhook| progress(app, Arc::clone(webhook)));
     try_join_all(webhooks).await
 }
 
-async fn progress(app: Arc<App>, webhook: Arc<Webhook>) -> Result<Progress, ApiError> {
+async fn progress(app: &Arc<App>, webhook: Arc<Webhook>) -> Result<Progress, ApiError> {
     let stored = stored_position(&app.store.webhook_records(), &webhook.name).await;
     let (position, _) = stored.map_err(unreadable)?;
     let after = position.as_ref().map(|position| position.sequence);
     let counted = Arc::clone(&webhook);
     let waiting = match after {
-        Some(after) => read_blocking(move || count_waiting(&app, &counted, after)).await?,
+        Some(after) => read_blocking(app, move |app| count_waiting(app, &counted, after)).await?,
         None => 0,
     };
     Ok(Progress { webhook, position, waiting })

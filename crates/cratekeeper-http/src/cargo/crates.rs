@@ -79,15 +79,15 @@ pub async fn versions(
     Path(CratePath { name }): Path<CratePath>,
 ) -> Result<Json<VersionList>, ApiError> {
     let visibility = visibility_for(&app, caller.as_ref());
-    let found = read_blocking(move || {
-        let krate = summary(&app, &visibility, &name)?;
+    let found = read_blocking(&app, move |app| {
+        let krate = summary(app, &visibility, &name)?;
         let downloads = app.downloads.of(&krate.name.id());
         let mut versions: Vec<_> = numbered(&krate.versions).collect();
         versions.sort_by(|(_, one), (_, other)| other.version.cmp(&one.version));
         let versions = versions.into_iter();
         Ok(VersionList {
             versions: versions
-                .map(|(id, version)| list_version(&app, &krate.name, id, version, &downloads))
+                .map(|(id, version)| list_version(app, &krate.name, id, version, &downloads))
                 .collect(),
         })
     });
@@ -111,13 +111,13 @@ pub async fn version(
     Path(VersionPath { name, version }): Path<VersionPath>,
 ) -> Result<Json<api::Version>, ApiError> {
     let visibility = visibility_for(&app, caller.as_ref());
-    let found = read_blocking(move || {
-        let (version, facts) = published(&app, &visibility, &name, &version)?;
-        let krate = summary(&app, &visibility, &name)?;
+    let found = read_blocking(&app, move |app| {
+        let (version, facts) = published(app, &visibility, &name, &version)?;
+        let krate = summary(app, &visibility, &name)?;
         let id = number_of(&krate, &version.version);
         let downloads = app.downloads.of(&krate.name.id());
         Ok(api::Version {
-            listed: list_version(&app, &facts.name, id, &version, &downloads),
+            listed: list_version(app, &facts.name, id, &version, &downloads),
             facts: facts_to_api(&facts),
         })
     });
@@ -130,7 +130,7 @@ async fn krate_json(
     name: String,
 ) -> Result<Json<api::Crate>, ApiError> {
     let visibility = visibility_for(&app, caller);
-    let found = read_blocking(move || read_krate(&app, &visibility, &name));
+    let found = read_blocking(&app, move |app| read_krate(app, &visibility, &name));
     Ok(Json(found.await?))
 }
 

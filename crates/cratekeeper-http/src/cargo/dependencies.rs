@@ -66,7 +66,8 @@ pub(crate) async fn reverse(
     let krate = summary(&app, &visibility, &name)?.name.canonical();
     let (per_page, page) = window(uri.query());
     let skip = (page - 1) * per_page;
-    let found = read_blocking(move || dependents(&app, &visibility, &krate, skip, per_page));
+    let found =
+        read_blocking(&app, move |app| dependents(app, &visibility, &krate, skip, per_page));
     Ok(Json(found.await?))
 }
 

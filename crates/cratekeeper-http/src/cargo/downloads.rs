@@ -43,8 +43,8 @@ pub(crate) async fn of_crate(
     Path(CratePath { name }): Path<CratePath>,
 ) -> Result<Json<CrateDownloads>, ApiError> {
     let visibility = visibility_for(&app, caller.as_ref());
-    let found = read_blocking(move || {
-        let krate = summary(&app, &visibility, &name)?;
+    let found = read_blocking(&app, move |app| {
+        let krate = summary(app, &visibility, &name)?;
         let mut versions: Vec<(usize, &Version)> =
             numbered(&krate.versions).map(|(id, version)| (id, &version.version)).collect();
         versions.sort_by_key(|(_, version)| Reverse(*version));
@@ -71,9 +71,9 @@ pub(crate) async fn of_version(
     Path(VersionPath { name, version }): Path<VersionPath>,
 ) -> Result<Json<VersionDownloadList>, ApiError> {
     let visibility = visibility_for(&app, caller.as_ref());
-    let found = read_blocking(move || {
-        let (VersionSummary { version, .. }, _) = published(&app, &visibility, &name, &version)?;
-        let krate = summary(&app, &visibility, &name)?;
+    let found = read_blocking(&app, move |app| {
+        let (VersionSummary { version, .. }, _) = published(app, &visibility, &name, &version)?;
+        let krate = summary(app, &visibility, &name)?;
         let shown = [(number_of(&krate, &version), &version)];
         let downloads = by_day(&app.downloads.of(&krate.name.id()), &shown);
         Ok(VersionDownloadList { version_downloads: downloads.version_downloads })

@@ -56,7 +56,7 @@ pub(crate) async fn search(
     let sort = parameter(uri.query(), "sort").unwrap_or_default();
     let (per_page, page) = window(uri.query());
     let visibility = visibility_for(&app, caller.as_ref());
-    let results = read_blocking(move || {
+    let results = read_blocking(&app, move |app| {
         let mut query = SearchQuery::parse(&separate_arguments(&text));
         query.order = SearchOrder::parse(&sort);
         query.downloads = app.downloads.recent();
@@ -66,10 +66,10 @@ pub(crate) async fn search(
             .ok_or_else(not_prepared)?;
         let mut crates = Vec::with_capacity(found.names.len());
         for name in &found.names {
-            if let Some(listed) = visible_listed(&app, &visibility, &CrateName::parse(name)?)? {
+            if let Some(listed) = visible_listed(app, &visibility, &CrateName::parse(name)?)? {
                 crates.push(CratesIoCrate {
                     num_versions: listed.version_count,
-                    ..crates_io_crate(&app, &listed.summary)?
+                    ..crates_io_crate(app, &listed.summary)?
                 });
             }
         }

@@ -17,7 +17,6 @@ use http::header::{
     ACCEPT_RANGES, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED, VARY,
 };
 use http::{HeaderName, HeaderValue, Method};
-use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::removed::{VersionRequest, or_removed};
@@ -59,11 +58,11 @@ struct Rendered {
 }
 
 /// Documents in memory, by package, kind and position. `None` if the package has no such document.
-pub(super) struct Documents(Mutex<SizedCache<(PackageId, String, u64), Option<Rendered>>>);
+pub(super) struct Documents(SizedCache<(PackageId, String, u64), Option<Rendered>>);
 
 impl Default for Documents {
     fn default() -> Documents {
-        Documents(Mutex::new(SizedCache::new(DOCUMENTS_KEPT_BYTES_MAX)))
+        Documents(SizedCache::new(DOCUMENTS_KEPT_BYTES_MAX))
     }
 }
 
@@ -153,12 +152,12 @@ async fn current(
     let url = request.url_in_lists().to_owned();
     // Documents can contain the URL.
     let mut key = (id.clone(), format!("{kind} {url}"), position);
-    if let Some(known) = documents.lock().get(&key) {
+    if let Some(known) = documents.get(&key) {
         return Ok(known);
     }
     let turn = RENDERING.acquire().await;
     // Another request may have rendered it in the meantime.
-    if let Some(known) = documents.lock().get(&key) {
+    if let Some(known) = documents.get(&key) {
         return Ok(known);
     }
     let (app, id) = (Arc::clone(&request.app), id.clone());
@@ -175,14 +174,12 @@ async fn current(
         });
         Ok::<_, ApiError>((package.position, rendered))
     });
-    let (rendered_position, rendered) = rendering
-        .await
-        .map_err(|fault| ApiError::broken("cannot render the document", fault))??;
+    let (rendered_position, rendered) = rendering.await??;
     // Compressed forms need about a quarter of this in addition. The key contains a text of the client.
     let document_bytes = rendered.as_ref().map_or(0, |it| it.document.bytes.len());
     let bytes = document_bytes / 4 * 5 + key.1.len();
     key.2 = rendered_position;
-    documents.lock().insert(key, rendered.clone(), bytes);
+    documents.insert(key, rendered.clone(), bytes);
     Ok(rendered)
 }
 

@@ -3,7 +3,6 @@
 use cratekeeper_base::SizedCache;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{PackageId, PackagePart, PublishedFile};
-use parking_lot::Mutex;
 
 use crate::limits::FOUND_FILES_BYTES_MAX;
 
@@ -16,11 +15,11 @@ type Key = (PackageId, Option<String>, String);
 type FoundFile = (String, PublishedFile);
 
 /// Each entry has the [`Cluster::package_writes`] for which it is valid.
-pub(super) struct FoundFiles(Mutex<SizedCache<Key, (u64, FoundFile)>>);
+pub(super) struct FoundFiles(SizedCache<Key, (u64, FoundFile)>);
 
 impl Default for FoundFiles {
     fn default() -> FoundFiles {
-        FoundFiles(Mutex::new(SizedCache::new(FOUND_FILES_BYTES_MAX)))
+        FoundFiles(SizedCache::new(FOUND_FILES_BYTES_MAX))
     }
 }
 
@@ -34,7 +33,7 @@ impl FoundFiles {
         name: &str,
     ) -> Result<Option<FoundFile>, ReadError> {
         let key = (id.clone(), version.map(str::to_owned), name.to_owned());
-        let (writes, kept) = (cluster.package_writes(), self.0.lock().get(&key));
+        let (writes, kept) = (cluster.package_writes(), self.0.get(&key));
         if let Some((_, found)) = kept.filter(|(then, _)| *then == writes) {
             return Ok(Some(found));
         }
@@ -49,6 +48,6 @@ impl FoundFiles {
             None => package.file(name),
         });
         let found = entry.map(|(version, file)| (version.to_owned(), file.clone()));
-        Ok(found.inspect(|it| self.0.lock().insert(key, (writes, it.clone()), FILE_BYTES)))
+        Ok(found.inspect(|it| self.0.insert(key, (writes, it.clone()), FILE_BYTES)))
     }
 }

@@ -7,13 +7,12 @@ use axum::Router;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::format::go::version;
 use cratekeeper_domain::{Format, Mark, Package, PackageChange, PackageId, PackagePart};
 use cratekeeper_formats::go::path::{ModulePath, Part, parse};
 use cratekeeper_formats::go::{Retractions, is_branch, lists, module_zip, version_of_commit};
 use cratekeeper_formats::package::{PackageListing, ValidatedFile};
-use cratekeeper_services::app::App;
+use cratekeeper_services::app::{App, UNLIMITED};
 use cratekeeper_store::StoredFile;
 use futures::TryStreamExt;
 use http::{Method, StatusCode};
@@ -232,15 +231,14 @@ async fn earlier_versions(
     request: &PackageRequest,
     id: &PackageId,
 ) -> Result<(Arc<Package>, BTreeMap<u64, Vec<u8>>), ApiError> {
-    let app = Arc::clone(&request.app);
-    let visibility = visibility_for(&app, Some(request.caller()?));
-    let package = visible(&app, &visibility, id)?.unwrap_or_default();
-    let reading = spawn_blocking(move || {
+    let app = &request.app;
+    let visibility = visibility_for(app, Some(request.caller()?));
+    let package = visible(app, &visibility, id)?.unwrap_or_default();
+    app.read(&UNLIMITED, move |app| {
         let facts = app.cluster.package_facts(&package)?;
-        Ok::<_, ApiError>((package, facts))
-    });
-    let read = reading.await;
-    read.map_err(|fault| ApiError::broken("cannot read the versions of the module", fault))?
+        Ok((package, facts))
+    })
+    .await
 }
 
 /// Returns whether a conflict exists only because another release has compressed the same files differently.

@@ -213,8 +213,7 @@ async fn search(request: PackageRequest, uri: Uri) -> Result<Response, ApiError>
     let number = |key| parameter(uri.query(), key)?.parse::<usize>().ok();
     let size = number("size").unwrap_or(RESULTS_DEFAULT);
     let from = number("from").unwrap_or(0).min(SEARCH_RESULTS_MAX);
-    let app = Arc::clone(&request.app);
-    let looking = read_blocking(move || {
+    let looking = read_blocking(&request.app, move |app| {
         let mut query = SearchQuery::parse(&text);
         query.formats = vec![Format::Npm];
         query.downloads = app.downloads.recent();
@@ -224,7 +223,7 @@ async fn search(request: PackageRequest, uri: Uri) -> Result<Response, ApiError>
         let mut found = Vec::with_capacity(matches.names.len());
         for id in &matches.names {
             let id = PackageId::parse(id)?;
-            let package = visible_listed(&app, &visibility, &id)?;
+            let package = visible_listed(app, &visibility, &id)?;
             let newest = app.cluster.newest_version(&id)?;
             let found_here = package.zip(newest).and_then(|(package, newest)| {
                 let (version, published_at_ms) = installed(&package)?;

@@ -39,7 +39,7 @@ pub(super) async fn catalog(
         let reader = Reader::identify(&mut head, &app).await?;
         let (limit, last) = page(head.uri.query())?;
         let last = last.map(|last| ImageName::parse(&last)).transpose()?;
-        let images = read_blocking(move || {
+        let images = read_blocking(&app, move |app| {
             Ok(app.cluster.images(last.as_ref(), limit + 1, &reader.visibility)?)
         });
         let images = images.await?.into_iter().map(|image| image.to_string());

@@ -293,8 +293,7 @@ async fn named_by(
     image: ImageName,
     part: ContentDigest,
 ) -> Result<Option<ApiError>, ApiError> {
-    let app = Arc::clone(app);
-    let looking = read_blocking(move || {
+    read_blocking(app, move |app| {
         let mut after = None;
         loop {
             let cluster = &app.cluster;
@@ -317,6 +316,5 @@ async fn named_by(
                 "the manifest {part} belongs to the image for several platforms {index}, {tag}; remove that first"
             ))));
         }
-    });
-    looking.await
+    }).await
 }

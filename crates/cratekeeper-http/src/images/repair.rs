@@ -21,7 +21,6 @@ use crate::limits::{
     OBJECT_CHECK_TIME_MAX, OBJECT_CHECKS_MAX, REPAIRED_IMAGES_MAX, SAMPLED_IMAGES_MAX,
 };
 use crate::uploads::missing::{forget, is_missing};
-use crate::uploads::stopped;
 
 /// Returns the answer for a blob or manifest whose object is missing.
 fn lost(what: &str, digest: &ContentDigest) -> ApiError {
@@ -164,8 +163,7 @@ pub(super) async fn repair_blob(request: &ImageRequest, blob: NewBlob) -> Result
         Ok(())
     };
     // A large copy takes longer than some balancers wait, so it continues without the client.
-    let repaired = tokio::spawn(repairing.in_current_span()).await;
-    repaired.map_err(|error| stopped("repairing a layer", error))?
+    tokio::spawn(repairing.in_current_span()).await?
 }
 
 /// Looks at all images only after a loss, because thousands of them can have a small blob such as `{}`, each in an object of its own.

@@ -26,7 +26,6 @@ use crate::request::query::parameter;
 use crate::response::set_header;
 use crate::uploads::missing::is_missing;
 use crate::uploads::quotas::admit_blob;
-use crate::uploads::stopped;
 
 const PART_BYTES_MIN: HeaderName = HeaderName::from_static("oci-chunk-min-length");
 
@@ -147,8 +146,7 @@ async fn join(
         progress.copy_to(&mut content, &request, &caller).await?;
         complete(&request, &caller, content, digest).await
     };
-    let joined = tokio::spawn(joining.in_current_span()).await;
-    joined.map_err(|error| stopped("joining the parts of a layer", error))?
+    tokio::spawn(joining.in_current_span()).await?
 }
 
 /// Returns whether an earlier request has joined these parts.

@@ -30,9 +30,7 @@ pub(super) async fn offline_file(
             let lines = yank_lines(&lines, krate.lower_name(), &missing)?;
             anyhow::Ok(Arc::new(file.with_lines(&lines, &missing)?))
         });
-        let marked = marking.await.map_err(anyhow::Error::from);
-        let marked = marked.and_then(|marked| marked);
-        marked.map_err(|error| ApiError::broken("cannot read the index file", error))
+        marking.await?.map_err(|error| ApiError::broken("cannot read the index file", error))
     });
     marked.await.cloned()
 }

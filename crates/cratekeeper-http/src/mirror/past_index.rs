@@ -83,13 +83,12 @@ pub(crate) async fn file(
     } else {
         found.file
     };
-    let reading = Arc::clone(&app);
-    let file = read_blocking(move || {
+    let file = read_blocking(&app, move |app| {
         let is_free = |version: &Version| {
             let tarball = current.tarballs.get(version);
             tarball.is_some_and(|it| it.rules().verdict == Verdict::Free)
         };
-        let recorded = reading.cluster.upstream_crate(&krate)?;
+        let recorded = app.cluster.upstream_crate(&krate)?;
         Ok(recorded.map_or_else(Vec::new, |it| it.file_at(time_ms, is_free)))
     });
     past_file_response(&app, &headers, file.await?)

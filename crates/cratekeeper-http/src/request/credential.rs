@@ -1,8 +1,8 @@
 //! Finds out who has sent a credential: a token of this registry, the secret of a session, or the identity token of a job.
 
-use std::num::NonZeroUsize;
 use std::sync::{Arc, LazyLock};
 
+use cratekeeper_base::SizedCache;
 use cratekeeper_base::timestamp::now_ms;
 use cratekeeper_cluster::{PresentedCredential, ReadError};
 use cratekeeper_domain::{
@@ -13,9 +13,7 @@ use cratekeeper_identity::{Fingerprint, VerifiedToken, is_identity_token};
 use cratekeeper_services::app::App;
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderValue};
-use lru::LruCache;
 use metrics::Counter;
-use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::error::ApiError;
@@ -25,12 +23,12 @@ use crate::request::cookies;
 use crate::request::job::session_of;
 
 /// Maximum number of tokens in [`HASHES`], enough for those in use at the same time.
-const HASHES_MAX: NonZeroUsize = NonZeroUsize::new(4_096).expect("not zero");
+const HASHES_MAX: usize = 4_096;
 
 /// Hashes of the tokens and session secrets in use. SHA-256 is slow on processors without instructions for it, and each request would need it
 /// twice: for the checksum in the token, too. Unknown tokens are never added.
-static HASHES: LazyLock<Mutex<LruCache<Fingerprint, TokenHash>>> =
-    LazyLock::new(|| Mutex::new(LruCache::new(HASHES_MAX)));
+static HASHES: LazyLock<SizedCache<Fingerprint, TokenHash>> =
+    LazyLock::new(|| SizedCache::with_entries(HASHES_MAX));
 
 /// A client with a known credential, which may not be in force.
 pub(super) struct KnownClient {
@@ -117,14 +115,14 @@ fn find_now(app: &App, header: &HeaderValue) -> Option<(TokenHash, PresentedCred
         return Some((TokenHash(job.hash), trusted(app, &job).ok()?));
     }
     let fingerprint = Fingerprint::of(&secret);
-    let cached = HASHES.lock().get(&fingerprint).copied();
+    let cached = HASHES.get(&fingerprint);
     let hash = match cached {
         Some(hash) => hash,
         None => TokenText::parse(&secret).ok()?.hash(),
     };
     let presented = app.cluster.token(&hash).ok()??;
     if cached.is_none() {
-        HASHES.lock().put(fingerprint, hash);
+        HASHES.put(fingerprint, hash);
     }
     Some((hash, presented))
 }

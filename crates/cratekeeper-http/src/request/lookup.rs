@@ -119,10 +119,9 @@ pub async fn packages(
     format: Format,
     visibility: Visibility,
 ) -> Result<Vec<PackageId>, ApiError> {
-    let app = Arc::clone(app);
-    let looking = read_blocking(move || {
+    read_blocking(app, move |app| {
         let found = app.cluster.packages(format, &visibility)?;
         found.ok_or_else(not_prepared)
-    });
-    looking.await
+    })
+    .await
 }

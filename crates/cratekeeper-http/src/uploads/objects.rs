@@ -17,7 +17,7 @@ use cratekeeper_store::{StoredFile, new_object_id};
 use tracing::Instrument;
 
 use super::quotas::admit_events;
-use super::{Uploads, no_disk_access, stopped};
+use super::{Uploads, no_disk_access};
 use crate::error::ApiError;
 use crate::request::caller::Caller;
 
@@ -61,8 +61,7 @@ impl Uploads {
             drop((held, turn));
             published
         };
-        let published = tokio::spawn(publishing.in_current_span()).await;
-        published.map_err(|error| stopped("storing the files", error))?
+        tokio::spawn(publishing.in_current_span()).await?
     }
 }
 

@@ -7,7 +7,6 @@ use cratekeeper_domain::Rejection;
 use cratekeeper_services::app::App;
 use cratekeeper_store::spool::{Spool, SpoolReader, SpooledFile};
 
-use super::stopped;
 use crate::error::ApiError;
 use crate::request::body::IncomingBody;
 
@@ -37,15 +36,15 @@ pub async fn validate_file<T: Send + 'static>(
     file: SpooledFile,
     validate: impl FnOnce(&mut SpoolReader, u64) -> Result<T, Rejection> + Send + 'static,
 ) -> Result<(SpooledFile, T), ApiError> {
-    let validating = spawn_blocking(move || {
+    spawn_blocking(move || {
         let mut reading = file.open().map_err(no_disk_access)?;
         let validated = validate(&mut reading, file.bytes);
         if let Some(fault) = reading.failed() {
             return Err(no_disk_access(fault));
         }
         Ok((file, validated?))
-    });
-    validating.await.map_err(|error| stopped("validating the tarball", error))?
+    })
+    .await?
 }
 
 pub(crate) fn no_disk_access(error: io::Error) -> ApiError {

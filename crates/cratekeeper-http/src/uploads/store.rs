@@ -5,7 +5,7 @@ use cratekeeper_store::Store;
 use cratekeeper_store::spool::SpooledFile;
 use tracing::Instrument;
 
-use super::{Uploads, stopped};
+use super::Uploads;
 use crate::error::ApiError;
 
 impl Uploads {
@@ -29,7 +29,6 @@ impl Uploads {
             drop((file, permits, turn));
             stored
         };
-        let stored = tokio::spawn(storing.in_current_span()).await;
-        Ok(stored.map_err(|error| stopped("storing the tarball", error))??)
+        Ok(tokio::spawn(storing.in_current_span()).await??)
     }
 }

@@ -13,7 +13,7 @@ use tracing::Instrument;
 
 use super::objects::{is_known, known_file};
 use super::quotas::admit_events;
-use super::{TakenSpace, UploadSpace, stopped};
+use super::{TakenSpace, UploadSpace};
 use crate::error::ApiError;
 use crate::limits::REPAIR_WAIT_MAX;
 use crate::request::caller::Caller;
@@ -62,8 +62,7 @@ impl StreamedFile {
     /// Stores the file and executes the command, which has no other file and names no object yet. This continues if the client stops waiting.
     pub(crate) async fn publish(self, caller: &Caller, command: Command) -> Result<(), ApiError> {
         let publishing = self.store_and_execute(caller.clone(), command);
-        let published = tokio::spawn(publishing.in_current_span()).await;
-        published.map_err(|error| stopped("storing the file", error))?
+        tokio::spawn(publishing.in_current_span()).await?
     }
 
     async fn store_and_execute(self, caller: Caller, mut command: Command) -> Result<(), ApiError> {
@@ -78,7 +77,7 @@ impl StreamedFile {
             // Reading gigabytes takes longer than balancers wait, so the answer does not wait for all of it.
             let repairing = tokio::spawn(self.repair(known).in_current_span());
             return match timeout(REPAIR_WAIT_MAX, repairing).await {
-                Ok(repaired) => repaired.map_err(|error| stopped("repairing the file", error))?,
+                Ok(repaired) => repaired?,
                 Err(_) => Ok(()),
             };
         }

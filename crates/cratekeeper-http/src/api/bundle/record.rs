@@ -230,8 +230,7 @@ pub(super) async fn import_advisories(
     bytes: Vec<u8>,
     current_ms: Option<u64>,
 ) -> Result<(), ApiError> {
-    let decoded = spawn_blocking(move || PublicAdvisories::decode(bytes)).await;
-    let list = decoded.map_err(|error| ApiError::broken("cannot read the advisories", error))??;
+    let list = spawn_blocking(move || PublicAdvisories::decode(bytes)).await??;
     let imported = app.mirrors.osv.import(ecosystem, list, current_ms).await;
     imported.map_err(|error| ApiError::disturbed("cannot record the advisories; try again", error))
 }

@@ -21,8 +21,8 @@ pub(super) async fn find(
     if !patterns.iter().any(is_mirrored) {
         return Ok((Vec::new(), 0));
     }
-    let (shared, claimed) = (Arc::clone(app), patterns.to_vec());
-    let mut ids = read_blocking(move || in_use(&shared, &claimed)).await?;
+    let claimed = patterns.to_vec();
+    let mut ids = read_blocking(app, move |app| in_use(app, &claimed)).await?;
     let others = ids.len().saturating_sub(NAMESPACE_PACKAGES_MAX);
     ids.truncate(NAMESPACE_PACKAGES_MAX);
     if ids.is_empty() {

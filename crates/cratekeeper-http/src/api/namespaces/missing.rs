@@ -24,16 +24,15 @@ pub(super) async fn find(app: &Arc<App>, caller: &Caller) -> Result<MissingNames
             lacking.extend(packages(app, format, visibility_for(app, Some(caller))).await?);
         }
     }
-    let app = Arc::clone(app);
-    let looking = read_blocking(move || {
+    read_blocking(app, move |app| {
         let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
         lacking.retain(|package| lacks_namespace(package, &access, &policy));
         Ok(MissingNamespaces {
             missing: guessed(&lacking),
-            recently_created: recently_created(&app, &lacking)?,
+            recently_created: recently_created(app, &lacking)?,
         })
-    });
-    looking.await
+    })
+    .await
 }
 
 fn lacks_namespace(package: &PackageId, access: &Access, policy: &Policy) -> bool {

@@ -60,13 +60,13 @@ pub async fn list(
             "crates have no tags; leave out the tag, or write `image:{id}` for an image"
         )));
     }
-    let history = read_blocking(move || {
-        let known = package_parts(&app, &visibility_for(&app, caller.as_ref()), &id, &[])?;
+    let history = read_blocking(&app, move |app| {
+        let known = package_parts(app, &visibility_for(app, caller.as_ref()), &id, &[])?;
         let owners = &known.ownership.owners;
-        let sees_tokens = caller.is_some_and(|it| manages_package(&app, &it, &id, owners));
+        let sees_tokens = caller.is_some_and(|it| manages_package(app, &it, &id, owners));
         let is_wanted = |event: &Event| tag.as_ref().is_none_or(|tag| changes_tag(event, tag));
         let (events, next) = package_events(&app.cluster, &id, is_wanted, before, limit)?;
-        let events = events.into_iter().map(|event| to_api(&app, event, sees_tokens));
+        let events = events.into_iter().map(|event| to_api(app, event, sees_tokens));
         Ok(PackageHistory { events: events.collect::<Result<_, ApiError>>()?, next })
     });
     Ok(Json(history.await?))

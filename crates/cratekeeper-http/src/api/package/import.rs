@@ -28,7 +28,7 @@ use crate::request::body::IncomingBody;
 use crate::request::caller::Caller;
 use crate::request::extractors::Admin;
 use crate::uploads::package_files::{in_mib, one_line, small_file};
-use crate::uploads::{Publication, UploadSpace, Uploads, no_disk_access, stopped};
+use crate::uploads::{Publication, UploadSpace, Uploads, no_disk_access};
 
 /// Import a version of a package.
 ///
@@ -83,8 +83,7 @@ pub(crate) async fn import(
         // The space is in use until this is done, even if the client disconnects.
         Ok::<_, ApiError>((publication(id, owners, validated, files, &origins), space))
     });
-    let validated = validating.await;
-    let (publication, space) = validated.map_err(|it| stopped("validating the files", it))??;
+    let (publication, space) = validating.await??;
     let new_files = new_files(&caller, &publication.command).await?;
     uploads.publish(&app, &caller, publication, space).await?;
     Ok(Json(VersionImported { new_files }))

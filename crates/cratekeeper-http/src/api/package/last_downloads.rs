@@ -39,10 +39,10 @@ pub(crate) async fn show(
     caller.authenticate()?;
     caller.may_read()?;
     let wanted = PackageParameter::read(&uri)?;
-    let (here, visibility) = (Arc::clone(&app), visibility_for(&app, Some(&caller)));
-    let finding = read_blocking(move || {
-        package_parts(&here, &visibility, &wanted, &[])?;
-        Ok(as_published(&here, wanted)?)
+    let visibility = visibility_for(&app, Some(&caller));
+    let finding = read_blocking(&app, move |app| {
+        package_parts(app, &visibility, &wanted, &[])?;
+        Ok(as_published(app, wanted)?)
     });
     let id = finding.await?;
     let asked_at = rfc3339(now_ms());

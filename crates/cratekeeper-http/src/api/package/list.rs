@@ -45,7 +45,7 @@ pub(crate) async fn search(
     let text = parameter(uri.query(), "q").unwrap_or_default();
     let (per_page, page) = window(uri.query());
     let visibility = visibility_for(&app, caller.as_ref());
-    let found = read_blocking(move || {
+    let found = read_blocking(&app, move |app| {
         let mut query = SearchQuery::parse(&text);
         // Scripts that clean up what this call lists were written when it had no crates.
         let is_wanted = |it: &Format| *it != Format::Crate || query.filters.formats.contains(it);
@@ -57,7 +57,7 @@ pub(crate) async fn search(
             .ok_or_else(not_prepared)?;
         let mut packages = Vec::with_capacity(found.names.len());
         for id in &found.names {
-            packages.extend(summary(&app, &visibility, &PackageId::parse(id)?)?);
+            packages.extend(summary(app, &visibility, &PackageId::parse(id)?)?);
         }
         Ok(PackageList { packages, meta: PageMeta { total: found.total } })
     });

@@ -48,11 +48,11 @@ pub(crate) async fn show(
     let visibility = visibility_for(&app, caller.as_ref());
     let wants_deletions = parameter(uri.query(), "deletions").is_some_and(|it| it == "true")
         && parameter(uri.query(), "after").is_none();
-    let planned = wants_deletions.then(|| (Arc::clone(&app), wanted.clone()));
+    let planned = wants_deletions.then(|| wanted.clone());
 
-    let reading = read_blocking(move || {
-        let known = package(&app, &visibility, &wanted)?;
-        let id = as_published(&app, wanted)?;
+    let reading = read_blocking(&app, move |app| {
+        let known = package(app, &visibility, &wanted)?;
+        let id = as_published(app, wanted)?;
         let mut downloads = app.downloads.of(&id);
         let (mut manifests, mut versions) = (Vec::new(), Vec::new());
         let mut removed_manifests = Vec::new();
@@ -62,7 +62,7 @@ pub(crate) async fn show(
             if query.wants_removed {
                 (removed_manifests, next) = read_removed(&app.cluster, &image, &query)?;
             } else {
-                (manifests, next) = read_page(&app, &image, &query, &downloads)?;
+                (manifests, next) = read_page(app, &image, &query, &downloads)?;
             }
         } else {
             (versions, next) = versions::read_page(&id, &known, uri.query(), &downloads)?;
@@ -89,7 +89,7 @@ pub(crate) async fn show(
     });
 
     let mut found = reading.await?;
-    if let Some((node, id)) = planned {
+    if let Some(id) = planned {
         found.deletions = deletions(&node, &id).await?;
     }
     Ok(Json(found))

@@ -135,9 +135,11 @@ pub fn restore<'a>(
 ) -> BoxFuture<'a, Result<Restoration, ApiError>> {
     Box::pin(async move {
         let release = find(app, caller, id, reference).await?;
-        let (cluster, package, meant) = (app.cluster.clone(), id.clone(), release.clone());
-        let reading = move || Ok(RestorePlan::read(&cluster, &package, &meant)?);
-        let mut plan = read_blocking(reading).await?;
+        let package = id.clone();
+        let meant = release.clone();
+        let mut plan =
+            read_blocking(app, move |app| Ok(RestorePlan::read(&app.cluster, &package, &meant)?))
+                .await?;
         for releases in plan.releases.chunks(RELEASES_PER_COMMAND_MAX).map(<[String]>::to_vec) {
             let change = ReleaseChange::Restore { releases };
             caller.execute_another(change.of(id.clone())).await?;
@@ -193,11 +195,11 @@ async fn find(
     }
     catch_up(app).await?;
 
-    let (here, visibility) = (Arc::clone(app), visibility_for(app, Some(caller)));
+    let visibility = visibility_for(app, Some(caller));
     let (package, named) = (id.clone(), reference.to_owned());
-    let finding = read_blocking(move || {
-        package_parts(&here, &visibility, &package, &[])?;
-        Ok(find_release(&here.cluster, &package, &named)?)
+    let finding = read_blocking(app, move |app| {
+        package_parts(app, &visibility, &package, &[])?;
+        Ok(find_release(&app.cluster, &package, &named)?)
     });
     finding.await?.ok_or_else(|| {
         let (image, tag) = (id.in_words(), shown(reference));

@@ -18,8 +18,8 @@ pub async fn only_managed_by(
     caller: &Caller,
     owner: Owner,
 ) -> Result<Vec<String>, ApiError> {
-    let (app, visibility) = (Arc::clone(app), visibility_for(app, Some(caller)));
-    let found = read_blocking(move || {
+    let visibility = visibility_for(app, Some(caller));
+    read_blocking(app, move |app| {
         let mut managed = Vec::new();
         for format in Format::ALL {
             let mut query = SearchQuery::parse(&format!("owner:{owner}"));
@@ -29,18 +29,18 @@ pub async fn only_managed_by(
                 .search(&query, 0, SEARCH_RESULTS_MAX, &visibility)?
                 .ok_or_else(not_prepared)?;
             for id in found.names {
-                let known = owners(&app, &visibility, &PackageId::parse(&id)?)?;
+                let known = owners(app, &visibility, &PackageId::parse(&id)?)?;
                 let Some(mut others) = known else {
                     continue;
                 };
                 others.remove(&owner);
-                if !can_act(&app, &others)? {
+                if !can_act(app, &others)? {
                     managed.push(id);
                 }
             }
         }
         managed.sort();
         Ok(managed)
-    });
-    found.await
+    })
+    .await
 }

@@ -17,7 +17,6 @@ use cratekeeper_mirror::public::owner::is_public;
 use cratekeeper_mirror::public::verdicts::PublicVerdicts;
 use cratekeeper_services::app::App;
 use futures::{StreamExt, stream};
-use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout_at};
 
@@ -36,8 +35,8 @@ const LISTED_VERSION_BYTES: usize = 100;
 type Listed = BTreeMap<String, (Option<u64>, PublicFacts)>;
 
 /// The past does not change. So people can try one rule after the other, and a run that has run out of time continues with the next one.
-static LISTED: LazyLock<Mutex<SizedCache<PublicId, Arc<Listed>>>> =
-    LazyLock::new(|| Mutex::new(SizedCache::new(LISTED_BYTES_MAX)));
+static LISTED: LazyLock<SizedCache<PublicId, Arc<Listed>>> =
+    LazyLock::new(|| SizedCache::new(LISTED_BYTES_MAX));
 
 /// The packages with a first download in a period.
 pub(super) struct FirstDownloads<'a> {
@@ -149,7 +148,7 @@ impl<'a> FirstDownloads<'a> {
         let (mut missing, mut unread) = (Vec::new(), 0);
         for package in &self.packages {
             let (id, versions) = package;
-            let kept = LISTED.lock().get(id);
+            let kept = LISTED.get(id);
             match kept.filter(|kept| versions.iter().all(|it| kept.contains_key(it))) {
                 Some(kept) => self.add_package(replay, policy, package, None, &kept)?,
                 None => missing.push(package),
@@ -215,7 +214,7 @@ impl<'a> FirstDownloads<'a> {
         }
         if document.is_some() {
             let bytes = LISTED_PACKAGE_BYTES + listed.len() * LISTED_VERSION_BYTES;
-            LISTED.lock().insert(id.clone(), Arc::new(listed), bytes);
+            LISTED.insert(id.clone(), Arc::new(listed), bytes);
         }
         Ok(())
     }

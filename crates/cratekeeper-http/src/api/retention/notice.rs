@@ -80,8 +80,8 @@ fn surprises(rule: &RetentionRule, all: &[RetentionRule]) -> Vec<String> {
 
 /// Returns a warning for each rule that matches no package.
 async fn without_packages(app: &Arc<App>, rules: &RetentionRules) -> Result<Vec<String>, ApiError> {
-    let (app, mut idle) = (Arc::clone(app), rules.rules.clone());
-    let searching = read_blocking(move || {
+    let mut idle = rules.rules.clone();
+    read_blocking(app, move |app| {
         // Administrators must be able to change the rules while this node still adds missing rows.
         let Some(ids) = app.cluster.package_ids()? else {
             return Ok(Vec::new());
@@ -91,8 +91,8 @@ async fn without_packages(app: &Arc<App>, rules: &RetentionRules) -> Result<Vec<
         Ok(names
             .map(|name| format!("the rule `{name}` matches no package yet. Check its `packages`"))
             .collect())
-    });
-    searching.await
+    })
+    .await
 }
 
 /// Returns sentences about when the first releases can go.

@@ -72,9 +72,8 @@ async fn add_releases(
     forecast: &Arc<Forecast>,
     pattern: Pattern,
 ) -> Result<(), ApiError> {
-    let reader = Arc::clone(app);
     let mut ids =
-        read_blocking(move || reader.cluster.package_ids()?.ok_or_else(not_prepared)).await?;
+        read_blocking(app, move |app| app.cluster.package_ids()?.ok_or_else(not_prepared)).await?;
     ids.retain(|id| pattern.matches(id));
     if ids.is_empty() {
         let warning =

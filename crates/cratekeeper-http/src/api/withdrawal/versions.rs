@@ -1,7 +1,5 @@
 //! Yanks and restores the versions of one crate or file package, with the commands that their owners use.
 
-use std::sync::Arc;
-
 use cratekeeper_api::{ReleaseOutcome, WithdrawalAction};
 use cratekeeper_cluster::ExecuteError;
 use cratekeeper_domain::{Format, Mark, PackageChange, PackageId, RejectionKind, VersionMark};
@@ -39,10 +37,12 @@ pub(super) async fn change(
         }
     };
     for _ in 0..ATTEMPTS_MAX {
-        let (app, package) = (Arc::clone(work.app), id.clone());
+        let package = id.clone();
         let wanted: Vec<String> = versions.iter().map(|it| (*it).to_owned()).collect();
-        let read = move || Ok(standing::read(&app.cluster, &package, &wanted)?);
-        let (position, standings) = read_blocking(read).await?;
+        let (position, standings) = read_blocking(work.app, move |app| {
+            Ok(standing::read(&app.cluster, &package, &wanted)?)
+        })
+        .await?;
         let steps = standings.into_iter().map(|it| step(work, it, effect));
         if id.format() == Format::Crate {
             return one_by_one(work, id, steps.collect(), effect).await;

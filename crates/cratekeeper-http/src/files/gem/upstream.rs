@@ -9,7 +9,7 @@ use cratekeeper_mirror::FailureKind;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::Need;
 use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
-use cratekeeper_mirror::public::work::heavy;
+use cratekeeper_mirror::public::work::UNPACKING;
 use cratekeeper_services::app::App;
 use http::header::IF_NONE_MATCH;
 
@@ -60,8 +60,7 @@ pub(super) async fn has_name(request: &PackageRequest, name: &str) -> Result<boo
         return Ok(false);
     };
     let (recorded, name) = (mirror.gem_names.current().await?, name.to_owned());
-    let found = heavy(move || recorded.names.contains(&name)).await;
-    found.map_err(|fault| ApiError::broken("cannot read the list of gems", fault))
+    Ok(UNPACKING.run(move || recorded.names.contains(&name)).await?)
 }
 
 /// Fails while the upstream does. After an error, Bundler continues with the full index, which has only our gems. It would report that the others do

@@ -11,11 +11,10 @@ use cratekeeper_base::SizedCache;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Checksum, Format, PackageId};
 use cratekeeper_mirror::public::PublicMirror;
-use cratekeeper_mirror::public::work::heavy;
+use cratekeeper_mirror::public::work::UNPACKING;
 use cratekeeper_services::app::{App, ReadAccess};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH, VARY};
 use http::{HeaderName, HeaderValue};
-use parking_lot::Mutex;
 
 use super::{TEXT, with_checksum};
 use crate::error::{ApiError, not_modified};
@@ -34,11 +33,11 @@ type Key = (String, Vec<(u64, String)>);
 
 /// Lists in memory. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct GemLists(Arc<Mutex<SizedCache<Key, Arc<List>>>>);
+pub(crate) struct GemLists(Arc<SizedCache<Key, Arc<List>>>);
 
 impl Default for GemLists {
     fn default() -> GemLists {
-        GemLists(Arc::new(Mutex::new(SizedCache::new(GEM_LISTS_KEPT_BYTES_MAX))))
+        GemLists(Arc::new(SizedCache::new(GEM_LISTS_KEPT_BYTES_MAX)))
     }
 }
 
@@ -98,26 +97,25 @@ async fn send(request: &PackageRequest, list: &List) -> Result<Response, ApiErro
 async fn current(request: &PackageRequest, mirror: &PublicMirror) -> Result<Arc<List>, ApiError> {
     let recorded = mirror.gem_names.current().await?;
     let own = packages(&request.app, Format::Gem, request.reader()?).await?;
-    let (app, with_used) = (Arc::clone(&request.app), recorded.names.0.is_empty());
-    let others = read_blocking(move || Ok(other_names(&app, &own, with_used)?)).await?;
+    let with_used = recorded.names.0.is_empty();
+    let others =
+        read_blocking(&request.app, move |app| Ok(other_names(app, &own, with_used)?)).await?;
     let (lists, key) = (&request.shared.gem_lists, (recorded.revision.clone(), others));
-    if let Some(list) = lists.0.lock().get(&key) {
+    if let Some(list) = lists.0.get(&key) {
         return Ok(list);
     }
     let kept = lists.clone();
-    let rendering = heavy(move || {
+    let rendering = UNPACKING.run(move || {
         // Another request may have rendered it in the meantime.
-        let known = kept.0.lock().get(&key);
-        known.unwrap_or_else(|| {
+        kept.0.get(&key).unwrap_or_else(|| {
             let list = Arc::new(List::new(recorded.names.render(&key.1)));
             // The compressed forms need less than the list itself.
             let bytes = 2 * list.document.bytes.len() + 64 * key.1.len();
-            kept.0.lock().insert(key, Arc::clone(&list), bytes);
+            kept.0.insert(key, Arc::clone(&list), bytes);
             list
         })
     });
-    let rendered = rendering.await;
-    rendered.map_err(|fault| ApiError::broken("cannot list the gems", fault))
+    Ok(rendering.await?)
 }
 
 /// Returns our gems with the times of their creation, the oldest first. Without the upstream's names, the public gems that builds have used follow.

@@ -63,19 +63,18 @@ async fn in_group(
     group: &str,
     visibility: Visibility,
 ) -> Result<Vec<PackageId>, ApiError> {
-    let app = Arc::clone(&request.app);
     let prefix = format!("{}:{group}:", Format::Maven.as_str());
-    let looking = read_blocking(move || {
+    read_blocking(&request.app, move |app| {
         let found = app.cluster.packages_below(&prefix, &visibility)?;
         let mut ours = Vec::new();
         for package in found.ok_or_else(not_prepared)? {
-            if !is_claimed_as_public(&app, &package)? || !is_left_to_public(&app, &package)? {
+            if !is_claimed_as_public(app, &package)? || !is_left_to_public(app, &package)? {
                 ours.push(package);
             }
         }
         Ok(ours)
-    });
-    looking.await
+    })
+    .await
 }
 
 /// Returns whether clients must get what is at this path from the public repository.

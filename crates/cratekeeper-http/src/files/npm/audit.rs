@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, post};
-use cratekeeper_base::spawn_blocking;
+use cratekeeper_base::BlockingPool;
 use cratekeeper_domain::limits::AUDIT_BYTES_MAX;
 use cratekeeper_domain::{Format, PackageId, Visibility};
 use cratekeeper_formats::npm;
@@ -24,7 +24,7 @@ use crate::request::body::IncomingBody;
 use crate::request::downloader::{note_audit, note_locked};
 use crate::request::lookup::public_packages::seems_public;
 
-static AUDITS: Semaphore = Semaphore::const_new(AUDITS_MAX);
+static AUDITS: BlockingPool = BlockingPool::new(AUDITS_MAX);
 static RECEIVED_BYTES: Semaphore = Semaphore::const_new(AUDITS_BYTES_MAX);
 
 pub(super) fn routes() -> Router<Arc<App>> {
@@ -50,17 +50,15 @@ async fn audit(
     let gap = Gap::of_advisories(osv, Format::Npm.into(), None, request.app.cluster.time_ms());
     let notice = gap.filter(|it| !it.is_pending()).map(|it| [(NPM_NOTICE, it.to_string())]);
 
-    let turn = AUDITS.acquire().await;
-    let answering = spawn_blocking(move || {
+    let answering = AUDITS.run(move || {
         // Held until the work is finished, even if the client has disconnected.
-        let _held = (turn, memory);
+        let _memory = memory;
         let audit = Audit::parse(shape, &bytes)?;
         note_uses(&request, &visibility, &audit)?;
         advisories?;
         answer(&request, &visibility, &audit)
     });
-    let answered = answering.await;
-    let json = answered.map_err(|fault| ApiError::broken("the audit failed", fault))??;
+    let json = answering.await??;
     Ok((notice, [(CONTENT_TYPE, JSON_TYPE)], json).into_response())
 }
 

@@ -161,9 +161,7 @@ pub(super) async fn remove_tag(
 /// Parses a document that can describe thousands of versions.
 async fn parse(id: &PackageId, document: Vec<u8>) -> Result<Request, ApiError> {
     let id = id.clone();
-    let parsing = spawn_blocking(move || Request::parse(&id, &document));
-    let parsed = parsing.await;
-    Ok(parsed.map_err(|fault| ApiError::broken("cannot read the request", fault))??)
+    Ok(spawn_blocking(move || Request::parse(&id, &document)).await??)
 }
 
 fn position(revision: &str) -> Result<u64, ApiError> {

@@ -14,9 +14,8 @@ use cratekeeper_mirror::public::documents::{Need, Reload};
 use cratekeeper_mirror::public::go_queries::LATEST;
 use cratekeeper_mirror::public::go_retractions::omit_retracted;
 use cratekeeper_mirror::public::verdicts::PublicVerdicts;
-use cratekeeper_mirror::public::work::heavy;
+use cratekeeper_mirror::public::work::UNPACKING;
 use cratekeeper_mirror::{FailureKind, MirrorFailure};
-use parking_lot::Mutex;
 
 use super::allowed::{Purpose, allow};
 use super::{Subject, file, list};
@@ -28,11 +27,11 @@ use crate::request::lookup::public_packages::{find_public, find_public_for};
 use crate::response::caching::shared_access;
 
 /// Descriptions in memory, by module and version. They do not change.
-pub(crate) struct Infos(Mutex<SizedCache<(PublicId, String), Bytes>>);
+pub(crate) struct Infos(SizedCache<(PublicId, String), Bytes>);
 
 impl Default for Infos {
     fn default() -> Infos {
-        Infos(Mutex::new(SizedCache::new(GO_INFOS_KEPT_BYTES_MAX)))
+        Infos(SizedCache::new(GO_INFOS_KEPT_BYTES_MAX))
     }
 }
 
@@ -140,7 +139,7 @@ async fn latest(
 
     let (verdicts, package) = (verdicts(request, id)?, id.clone());
     let now_ms = request.app.cluster.time_ms();
-    let choosing = heavy(move || {
+    let choosing = UNPACKING.run(move || {
         let versions = &document.versions;
         let (mut standings, _) = verdicts.standings(versions, now_ms);
         omit_retracted(&mut standings, &package, &document, &verdicts, now_ms);
@@ -169,13 +168,13 @@ async fn resolved(
     let go_mod = format!("{version}.mod");
     Box::pin(allow(&request.app, mirror, id, &go_mod, Purpose::Look)).await?;
     let (infos, key) = (&request.shared.go_infos.0, (id.clone(), version));
-    if let Some(info) = infos.lock().get(&key) {
+    if let Some(info) = infos.get(&key) {
         return Ok(info);
     }
     let inventory = mirror.documents.inventory(id, Need::File(&go_mod)).await?;
     let described = inventory.get(&key.1).filter(|it| !it.text.is_empty());
     let known = described.ok_or_else(|| MirrorFailure::missing(&go_mod, &mirror.name))?;
     let info = Bytes::from(known.text.clone());
-    infos.lock().insert(key, info.clone(), 2 * info.len());
+    infos.insert(key, info.clone(), 2 * info.len());
     Ok(info)
 }

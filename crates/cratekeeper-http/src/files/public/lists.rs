@@ -19,12 +19,11 @@ use cratekeeper_formats::public::{Algorithm, Inventory};
 use cratekeeper_formats::pypi::index::{self, Form, Links};
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::Need;
-use cratekeeper_mirror::public::work::heavy;
+use cratekeeper_mirror::public::work::UNPACKING;
 use cratekeeper_mirror::{MirrorFailure, Origin};
 use flate2::bufread::GzDecoder;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, IF_NONE_MATCH, VARY};
 use http::{HeaderValue, Method};
-use parking_lot::Mutex;
 use rendering::{CompressedList, List};
 
 use crate::error::ApiError;
@@ -41,11 +40,11 @@ const PIECE_BYTES: usize = 64 << 10;
 
 /// Lists in memory. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct Lists(Arc<Mutex<SizedCache<Key, Arc<List>>>>);
+pub(crate) struct Lists(Arc<SizedCache<Key, Arc<List>>>);
 
 impl Default for Lists {
     fn default() -> Lists {
-        Lists(Arc::new(Mutex::new(SizedCache::new(PUBLIC_LISTS_KEPT_BYTES_MAX))))
+        Lists(Arc::new(SizedCache::new(PUBLIC_LISTS_KEPT_BYTES_MAX)))
     }
 }
 
@@ -191,10 +190,11 @@ pub(super) async fn unpacked_list(
     let lists = &request.shared.public_lists;
     let list = lists.current(&request.app, mirror, &key, &document).await?;
     let gzip = list.content.as_ref().map_err(Clone::clone)?.gzip.clone();
-    let unpacking = heavy(move || unpacked(gzip).collect::<io::Result<Vec<_>>>());
-    let pieces = unpacking.await.map_err(io::Error::from).and_then(|it| it);
-    let whole = pieces.map(|it| it.concat().into());
-    whole.map_err(|fault| ApiError::broken("cannot unpack a list", fault))
+    let pieces = UNPACKING
+        .run(move || unpacked(gzip).collect::<io::Result<Vec<_>>>())
+        .await?
+        .map_err(|fault| ApiError::broken("cannot unpack a list", fault))?;
+    Ok(pieces.concat().into())
 }
 
 fn send(request: &PackageRequest, key: &Key, tag: PublicTag, list: &CompressedList) -> Response {

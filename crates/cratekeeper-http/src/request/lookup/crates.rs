@@ -154,8 +154,7 @@ pub(crate) async fn past_index_file(
 ) -> Result<Vec<u8>, ApiError> {
     let is_visible = can_see(app, caller, lower_name)?;
     let wanted = if is_visible { lower_name } else { "" }.to_owned();
-    let app = Arc::clone(app);
-    read_blocking(move || Ok(app.cluster.past_index_file(&wanted, time_ms)?)).await
+    read_blocking(app, move |app| Ok(app.cluster.past_index_file(&wanted, time_ms)?)).await
 }
 
 fn can_see(app: &App, caller: Option<&Caller>, lower_name: &str) -> Result<bool, ReadError> {

@@ -100,13 +100,13 @@ pub(crate) async fn must_leave_public_scope(
     }
     // Someone may just have claimed it through another node.
     catch_up(app).await?;
-    let (shared, new) = (Arc::clone(app), id.clone());
+    let new = id.clone();
     let is_admin = caller.require(Scope::Admin, None).is_ok();
-    let looking = read_blocking(move || {
+    let looking = read_blocking(app, move |app| {
         let takes_scope = !is_admin && new.format() == Format::Npm;
         let is_wanted =
-            (takes_scope && is_public(&shared.cluster, &new)?) || replaces_used(&shared, &new)?;
-        Ok(is_wanted && is_unclaimed(&shared, &new)?)
+            (takes_scope && is_public(&app.cluster, &new)?) || replaces_used(app, &new)?;
+        Ok(is_wanted && is_unclaimed(app, &new)?)
     });
     if !looking.await? {
         return Ok(());

@@ -15,7 +15,7 @@ use cratekeeper_mirror::public::documents::Document;
 use cratekeeper_mirror::public::go_retractions::omit_retracted;
 use cratekeeper_mirror::public::offline;
 use cratekeeper_mirror::public::verdicts::{PublicVerdicts, Relations, Releases};
-use cratekeeper_mirror::public::work::heavy;
+use cratekeeper_mirror::public::work::UNPACKING;
 use cratekeeper_mirror::{MirrorFailure, RefusedVersion};
 use cratekeeper_services::app::App;
 
@@ -89,7 +89,7 @@ impl Lists {
         document: &Arc<Document>,
     ) -> Result<Arc<List>, ApiError> {
         let (basis, now_ms) = (Basis::read(app, &key.id)?, app.cluster.time_ms());
-        let known = self.0.lock().get(key);
+        let known = self.0.get(key);
         if let Some(list) = known.filter(|list| list.is_current(document, basis, now_ms)) {
             return Ok(list);
         }
@@ -97,10 +97,9 @@ impl Lists {
         let releases = Releases::new(mirror, &app.mirrors.osv);
         let relations = releases.relations(&key.id, &document.versions).await;
 
-        let (lists, app) = (self.clone(), Arc::clone(app));
+        let lists = self.clone();
         let (key, document) = (key.clone(), Arc::clone(document));
-        let renewed = heavy(move || lists.renew(&app, key, &document, basis, relations)).await;
-        renewed.map_err(|fault| ApiError::broken(FAILED, fault))?
+        app.read(&UNPACKING, move |app| lists.renew(app, key, &document, basis, relations)).await
     }
 
     /// Blocks for a while.
@@ -113,7 +112,7 @@ impl Lists {
         relations: Relations,
     ) -> Result<Arc<List>, ApiError> {
         let now_ms = app.cluster.time_ms();
-        let known = self.0.lock().get(&key);
+        let known = self.0.get(&key);
         // Another request may have rendered it in the meantime.
         if let Some(list) = known.as_ref().filter(|it| it.is_current(document, basis, now_ms)) {
             return Ok(Arc::clone(list));
@@ -162,7 +161,7 @@ impl Lists {
             standings_hash,
             period_ms: now_ms..until_ms.unwrap_or(u64::MAX),
         });
-        self.0.lock().insert(key, Arc::clone(&list), bytes);
+        self.0.insert(key, Arc::clone(&list), bytes);
         Ok(list)
     }
 }
