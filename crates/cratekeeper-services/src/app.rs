@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::{BlockingPool, compute};
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Format, Rules};
 use cratekeeper_downloads::{DownloadedBy, Downloads};
@@ -13,8 +14,11 @@ use cratekeeper_formats::client_settings::CRATES_IO;
 use cratekeeper_mirror::Mirrors;
 use cratekeeper_mirror::public::newly_refused::PublicUses;
 use cratekeeper_store::Store;
+use futures::future::BoxFuture;
 use http::{HeaderMap, Uri};
 use ipnet::IpNet;
+use tokio::sync::Semaphore;
+use tokio::task::JoinError;
 
 use crate::addresses::OldAddresses;
 use crate::addresses::docs_url::DocsUrl;
@@ -26,6 +30,9 @@ use crate::listings::Listings;
 use crate::refusals::Refusals;
 use crate::storage::StorageState;
 use crate::webhooks::Webhook;
+
+/// The pool for work that is limited in another way, such as that of a background task.
+pub static UNLIMITED: BlockingPool = BlockingPool::new(Semaphore::MAX_PERMITS);
 
 /// Shared by all requests.
 pub struct App {
@@ -46,6 +53,34 @@ pub struct App {
 }
 
 impl App {
+    /// Runs work that blocks on another thread, as soon as the pool allows it. It continues even if the caller stops waiting.
+    pub fn read<T: Send + 'static, E: From<JoinError> + Send + 'static>(
+        self: &Arc<Self>,
+        pool: &'static BlockingPool,
+        work: impl FnOnce(&App) -> Result<T, E> + Send + 'static,
+    ) -> BoxFuture<'static, Result<T, E>> {
+        let work = self.bind(work);
+        Box::pin(async move { pool.run(work).await? })
+    }
+
+    /// Like [`App::read`], for work that allocates much. See [`compute`].
+    pub fn compute<T: Send + 'static, E: From<JoinError> + Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&App) -> Result<T, E> + Send + 'static,
+    ) -> BoxFuture<'static, Result<T, E>> {
+        let work = self.bind(work);
+        Box::pin(async move { compute(work).await? })
+    }
+
+    /// The box keeps the pools from being compiled again for each closure.
+    fn bind<T>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&App) -> T + Send + 'static,
+    ) -> Box<dyn FnOnce() -> T + Send> {
+        let app = Arc::clone(self);
+        Box::new(move || work(&app))
+    }
+
     /// Returns whether everyone can read packages without a reading limit.
     pub fn is_public(&self) -> bool {
         self.settings.read_access == ReadAccess::Public

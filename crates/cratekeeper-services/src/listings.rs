@@ -8,56 +8,55 @@ mod mirrored;
 mod packages;
 
 use std::hash::Hash;
-use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use cached_packages::CachedPackages;
+use cratekeeper_base::SizedCache;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
     CanonicalName, PackageId, PublicId, RecordedEvent, StreamId, UpstreamCrateId,
 };
 pub use crates::ListedCrate;
 use known_needs::KnownNeeds;
-use lru::LruCache;
 pub use mirrored::{ListedMirroredCrate, VerdictSummary};
 pub use packages::recommended;
-use parking_lot::Mutex;
 
 /// Maximum number of packages of each kind. One needs about 500 bytes.
-const KEPT_MAX: NonZeroUsize = NonZeroUsize::new(10_000).expect("not zero");
+const KEPT_MAX: usize = 10_000;
 /// After more new events, a package is read like an unknown one.
 const FOLLOWED_MAX: usize = 500;
 
-#[derive(Default)]
 pub struct Listings {
     pub cached_packages: CachedPackages,
     pub known_needs: KnownNeeds,
-    packages: Kept<PackageId, packages::Shortlist>,
-    crates: Kept<CanonicalName, ListedCrate>,
-    mirrored_crates: Kept<UpstreamCrateId, ListedMirroredCrate>,
-    public_verdicts: Kept<PublicId, mirrored::PublicSummary>,
-    public_latest: Kept<PublicId, mirrored::PublicLatest>,
+    packages: Summaries<PackageId, packages::Shortlist>,
+    crates: Summaries<CanonicalName, ListedCrate>,
+    mirrored_crates: Summaries<UpstreamCrateId, ListedMirroredCrate>,
+    public_verdicts: Summaries<PublicId, mirrored::PublicSummary>,
+    public_latest: Summaries<PublicId, mirrored::PublicLatest>,
 }
 
 /// Each value says for which position of its stream it holds, so it does no harm if a slow request replaces a newer one.
-struct Kept<K, V>(Mutex<LruCache<K, Arc<V>>>);
+type Summaries<K, V> = SizedCache<K, Arc<V>>;
 
-impl<K: Hash + Eq, V> Default for Kept<K, V> {
-    fn default() -> Kept<K, V> {
-        Kept(Mutex::new(LruCache::new(KEPT_MAX)))
+impl Default for Listings {
+    fn default() -> Listings {
+        Listings {
+            cached_packages: CachedPackages::default(),
+            known_needs: KnownNeeds::default(),
+            packages: SizedCache::with_entries(KEPT_MAX),
+            crates: SizedCache::with_entries(KEPT_MAX),
+            mirrored_crates: SizedCache::with_entries(KEPT_MAX),
+            public_verdicts: SizedCache::with_entries(KEPT_MAX),
+            public_latest: SizedCache::with_entries(KEPT_MAX),
+        }
     }
 }
 
-impl<K: Hash + Eq + Clone, V> Kept<K, V> {
-    fn get(&self, key: &K) -> Option<Arc<V>> {
-        self.0.lock().get(key).cloned()
-    }
-
-    fn put(&self, key: &K, value: V) -> Arc<V> {
-        let shared = Arc::new(value);
-        self.0.lock().put(key.clone(), Arc::clone(&shared));
-        shared
-    }
+fn remember<K: Hash + Eq + Clone, V>(cache: &Summaries<K, V>, key: &K, value: V) -> Arc<V> {
+    let shared = Arc::new(value);
+    cache.put(key.clone(), Arc::clone(&shared));
+    shared
 }
 
 /// Returns the events of a stream after one position and up to another, in order. `None` if there are too many.

@@ -17,6 +17,7 @@ mod pulls;
 mod question;
 mod releases;
 mod sentences;
+mod spread;
 mod targets;
 mod warnings;
 
@@ -42,6 +43,7 @@ use question::Question;
 pub use question::{Package, is_path};
 use releases::releases_since;
 use sentences::Warning;
+pub use spread::{Spread, spreads};
 use targets::Targets;
 use tokio::sync::mpsc;
 use tokio::task::JoinError;
@@ -49,7 +51,6 @@ use tokio::time::Instant;
 
 use crate::app::App;
 use crate::audit::sboms::Verdicts;
-use cratekeeper_base::compute;
 
 /// Time for the leader and the other nodes, and for the survey. After it, the answer names what is missing.
 const NODES_TIMEOUT: Duration = Duration::from_secs(3);
@@ -134,7 +135,7 @@ async fn examine(
         warnings.extend(other_names::about(app, &own, &asked)?);
         Ok((warnings, asked))
     };
-    let (about_names, complete) = blocking(app, naming).await?;
+    let (about_names, complete) = app.compute(naming).await?;
     more_warnings.extend(about_names);
 
     let (mut targets, reader) = (Targets::find(app, complete, &asker).await?, asker.clone());
@@ -144,12 +145,12 @@ async fn examine(
             ListEvidence::find(app, &reader, &mut targets, verdicts.as_ref(), wants_malware)?;
         Ok((found, targets))
     };
-    let (lists, searched) = blocking(app, searching).await?;
+    let (lists, searched) = app.compute(searching).await?;
     let evidence = Evidence::read(app, &searched, lists, &nodes, malware_since).await?;
     let mut listing = Listing::new(Arc::clone(app), asker, searched, evidence);
 
     // One task builds and frees the table of releases, so it ends with this step. The allocator can still keep that memory for each blocking thread.
-    blocking(app, move |app| {
+    app.compute(move |app| {
         let (releases, cut_ms) = releases_since(app, listing.since_ms(), &listing.evidence.lists)?;
         more_warnings.extend(cut_ms.map(Warning::TooManyReleases));
         let findings = judge(app, &releases, &listing.evidence);
@@ -189,13 +190,4 @@ async fn ask_nodes(app: &App) -> Result<(DownloadersOfNodes, bool), ReadError> {
     let (nodes, barrier) =
         tokio::join!(cluster.new_downloaders(deadline), cluster.barrier(deadline));
     Ok((nodes?, barrier.is_ok()))
-}
-
-/// Runs work that reads the state on another thread.
-async fn blocking<T: Send + 'static>(
-    app: &Arc<App>,
-    work: impl FnOnce(&App) -> Result<T, ReadError> + Send + 'static,
-) -> Result<T, RecallError> {
-    let shared = Arc::clone(app);
-    Ok(compute(move || work(&shared)).await??)
 }

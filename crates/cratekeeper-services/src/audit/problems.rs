@@ -17,7 +17,6 @@ use cratekeeper_domain::{
 use cratekeeper_formats::sbom::Component;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::is_public;
-use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 
@@ -36,7 +35,7 @@ pub(crate) const PROBLEMS_MAX: usize = 50;
 const CHOICES_BYTES_MAX: usize = 32 << 20;
 
 /// What builds can select from the crates that were needed last.
-pub struct KnownChoices(Mutex<SizedCache<StreamId, CachedChoices>>);
+pub struct KnownChoices(SizedCache<StreamId, CachedChoices>);
 
 #[derive(Clone)]
 struct CachedChoices {
@@ -66,7 +65,7 @@ pub struct Examiner<'a> {
 
 impl Default for KnownChoices {
     fn default() -> KnownChoices {
-        KnownChoices(Mutex::new(SizedCache::new(CHOICES_BYTES_MAX)))
+        KnownChoices(SizedCache::new(CHOICES_BYTES_MAX))
     }
 }
 
@@ -253,7 +252,7 @@ impl<'a> Examiner<'a> {
             position += self.app.cluster.position(&StreamId::Upstream(public.clone()))?;
         }
         let (validity, policy) = ((position, self.until_ms), Arc::downgrade(&self.policy));
-        let known = self.app.audit.known_choices.0.lock().get(stream);
+        let known = self.app.audit.known_choices.0.get(stream);
         if let Some(known) = known.filter(|it| it.validity == validity && it.policy.ptr_eq(&policy))
         {
             return Ok(known.choices);
@@ -261,7 +260,7 @@ impl<'a> Examiner<'a> {
 
         let choices = Arc::new(self.examine(stream, public)?);
         let cached = CachedChoices { choices: Arc::clone(&choices), validity, policy };
-        self.app.audit.known_choices.0.lock().insert(stream.clone(), cached, choices.bytes());
+        self.app.audit.known_choices.0.insert(stream.clone(), cached, choices.bytes());
         Ok(choices)
     }
 

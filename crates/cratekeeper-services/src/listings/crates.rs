@@ -6,7 +6,7 @@ use std::sync::Arc;
 use cratekeeper_cluster::{Cluster, CrateSummary, ReadError, VersionSummary};
 use cratekeeper_domain::{CanonicalName, CrateEvent, Event, RecordedEvent, StreamId};
 
-use super::{Listings, events_between};
+use super::{Listings, events_between, remember};
 
 #[derive(Clone)]
 pub struct ListedCrate {
@@ -33,7 +33,7 @@ impl Listings {
             if let Some(events) = events_between(cluster, &stream, known.position, position)?
                 && let Some(followed) = known.after(cluster, &events)?
             {
-                return Ok(Some(self.crates.put(name, followed)));
+                return Ok(Some(remember(&self.crates, name, followed)));
             }
         }
 
@@ -49,7 +49,7 @@ impl Listings {
         };
         // The summary can contain a part of an event that has arrived meanwhile.
         Ok(Some(if last.is_some_and(|it| it.sequence <= applied) {
-            self.crates.put(name, listed)
+            remember(&self.crates, name, listed)
         } else {
             Arc::new(listed)
         }))

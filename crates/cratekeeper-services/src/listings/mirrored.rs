@@ -1,6 +1,6 @@
 //! What the policy says about all versions of a mirrored crate or a public package, as far as lists show it.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::DefaultHasher;
 use std::sync::{Arc, Weak};
 
 use cratekeeper_cluster::{Cluster, ReadError};
@@ -12,7 +12,7 @@ use cratekeeper_formats::public::{Availability, PublicVersions};
 use cratekeeper_mirror::Osv;
 use cratekeeper_mirror::public::verdicts::PublicVerdicts;
 
-use super::{Listings, events_between};
+use super::{Listings, events_between, remember};
 
 /// Whether any version is malware, is denied, or can be used.
 #[derive(Debug, Clone, Copy, Default)]
@@ -140,7 +140,7 @@ impl Listings {
             newest: harmless.map(|it| (it.line.version.to_string(), it.published_ms)),
             basis,
         };
-        Ok(Some(self.mirrored_crates.put(krate, listed)))
+        Ok(Some(remember(&self.mirrored_crates, krate, listed)))
     }
 
     /// Knows only the advisories and the versions in use, so this needs neither the upstream nor blob storage.
@@ -163,13 +163,13 @@ impl Listings {
                 |file| PublicVerdicts::with_only(Arc::clone(&policy), osv, id, Some(file), now_ms);
             if kept.lasts_until(cluster, id, basis.position, only, now_ms)? {
                 let followed = PublicSummary { denied: kept.denied.clone(), basis, ..*kept };
-                return Ok(self.public_verdicts.put(id, followed).verdicts);
+                return Ok(remember(&self.public_verdicts, id, followed).verdicts);
             }
         }
 
         let all = PublicVerdicts::under(policy, cluster, osv, id)?;
         let summary = PublicSummary::of(&all, basis, now_ms);
-        Ok(self.public_verdicts.put(id, summary).verdicts)
+        Ok(remember(&self.public_verdicts, id, summary).verdicts)
     }
 
     /// Returns the version that new builds get among those of a document, unless it is restricted or malware.
@@ -198,7 +198,7 @@ impl Listings {
         let harmless = free.filter(|version| !is_malware(&verdicts, version));
         basis.until_ms = until_ms;
         let latest = PublicLatest { version: harmless.map(str::to_owned), among, basis };
-        Ok(self.public_latest.put(id, latest).version.clone())
+        Ok(remember(&self.public_latest, id, latest).version.clone())
     }
 }
 

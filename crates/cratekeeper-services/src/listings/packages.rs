@@ -10,7 +10,7 @@ use cratekeeper_domain::format::ranges::Choices;
 use cratekeeper_domain::{Event, Format, Mark, Package, PackageEvent, PackageId, PackagePart};
 use cratekeeper_formats::npm;
 
-use super::{Listings, events_between};
+use super::{Listings, events_between, remember};
 use crate::releases::new_versions::can_choose;
 
 /// Maximum number of versions that a page checks until it finds one with all of its files.
@@ -52,7 +52,7 @@ impl Listings {
         if let Some(package) = &found
             && known.is_none_or(|it| it.position != package.position)
         {
-            self.packages.put(id, Shortlist::of(cluster, id, package)?);
+            remember(&self.packages, id, Shortlist::of(cluster, id, package)?);
         }
         Ok(found)
     }

@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use cratekeeper_api::Recall;
+use cratekeeper_base::compute;
 use cratekeeper_cluster::DownloadersOfNodes;
 use cratekeeper_domain::limits::DAY_MS;
 
 use super::listing::Listing;
 use super::{RecallError, pulls, sentences};
-
-use cratekeeper_base::compute;
 
 pub(super) struct Answer {
     listing: Arc<Listing>,

@@ -12,7 +12,7 @@ use cratekeeper_downloads::{Line, Part, Scope};
 use super::days::{date_of, today};
 use super::evidence::EARLIER_DAYS;
 use super::lists::ListEvidence;
-use super::{Asker, RecallError, ask_nodes, blocking, releases_since};
+use super::{Asker, RecallError, ask_nodes, releases_since};
 use crate::app::App;
 
 /// Number of days before today whose releases count.
@@ -28,26 +28,28 @@ pub async fn blind_spots(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>,
 async fn find(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallError> {
     let (nodes, _) = ask_nodes(app).await?;
     let since_day = today().saturating_sub(DAYS);
-    let mut spots = blocking(app, move |app| {
-        let mut published: BTreeMap<String, BlindSpot> = BTreeMap::new();
-        let (releases, _) = releases_since(app, since_day * DAY_MS, &ListEvidence::default())?;
-        for release in releases.iter() {
-            let name = match release.publisher.clone() {
-                Publisher::Project(name) => name,
-                Publisher::Login(name) if asker.sees_people() => name,
-                Publisher::Login(_) | Publisher::Unknown => continue,
-            };
-            let spot = published.entry(name.clone()).or_default();
-            match spot.packages.binary_search_by(|it| it.as_str().cmp(release.package.as_str())) {
-                Ok(_) => {}
-                Err(_) if !asker.lists(&app.cluster, release.package)? => continue,
-                Err(place) => spot.packages.insert(place, release.package.to_string()),
+    let mut spots = app
+        .compute(move |app| {
+            let mut published: BTreeMap<String, BlindSpot> = BTreeMap::new();
+            let (releases, _) = releases_since(app, since_day * DAY_MS, &ListEvidence::default())?;
+            for release in releases.iter() {
+                let name = match release.publisher.clone() {
+                    Publisher::Project(name) => name,
+                    Publisher::Login(name) if asker.sees_people() => name,
+                    Publisher::Login(_) | Publisher::Unknown => continue,
+                };
+                let spot = published.entry(name.clone()).or_default();
+                match spot.packages.binary_search_by(|it| it.as_str().cmp(release.package.as_str()))
+                {
+                    Ok(_) => {}
+                    Err(_) if !asker.lists(&app.cluster, release.package)? => continue,
+                    Err(place) => spot.packages.insert(place, release.package.to_string()),
+                }
+                (spot.publisher, spot.last_release_ms) = (name, release.published_ms);
             }
-            (spot.publisher, spot.last_release_ms) = (name, release.published_ms);
-        }
-        Ok(Vec::from_iter(published.into_values().filter(|it| !it.packages.is_empty())))
-    })
-    .await?;
+            Ok(Vec::from_iter(published.into_values().filter(|it| !it.packages.is_empty())))
+        })
+        .await?;
     let publishers = spots.iter().map(|it| it.publisher.clone()).collect();
     let scope = Scope {
         first: date_of(since_day.saturating_sub(EARLIER_DAYS)),

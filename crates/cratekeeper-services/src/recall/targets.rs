@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use super::days::oldest_day;
 use super::question::{Package, Question, VersionFilter};
-use super::{Asker, RecallError, blocking};
+use super::{Asker, RecallError};
 use crate::app::App;
 
 /// Maximum number of documents that a recall holds at the same time.
@@ -184,7 +184,7 @@ impl Targets {
             }
 
             let (some, asker) = (join_all(reads).await, asker.clone());
-            let finding = blocking(app, move |app| {
+            let finding = app.compute(move |app| {
                 let of_each = some.iter().map(|(package, asked, document)| {
                     find_versions(app, &asker, package, asked, document)
                 });
@@ -193,7 +193,7 @@ impl Targets {
             all.extend(finding.await?.into_iter().flatten());
         }
 
-        blocking(app, move |app| {
+        app.compute(move |app| {
             let mut targets = Targets(all);
             own::complete_images(app, &mut targets)?;
             Ok(targets)

@@ -1,39 +1,36 @@
 //! Objects that this node has recently found in the tarball store. Without this memory, each push would ask the store about all of its layers.
 
-use std::num::NonZeroUsize;
 use std::time::Duration;
 
+use cratekeeper_base::SizedCache;
 use cratekeeper_domain::ObjectId;
-use lru::LruCache;
-use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// Time after which the node asks the store again.
 const REMEMBERED_FOR: Duration = Duration::from_secs(10 * 60);
 /// Maximum number of objects. They need about 4 MB.
-const OBJECTS_MAX: NonZeroUsize = NonZeroUsize::new(50_000).expect("it is not zero");
+const OBJECTS_MAX: usize = 50_000;
 
 /// Contains the time at which each object was found.
-pub struct ExistingObjects(Mutex<LruCache<ObjectId, Instant>>);
+pub struct ExistingObjects(SizedCache<ObjectId, Instant>);
 
 impl Default for ExistingObjects {
     fn default() -> ExistingObjects {
-        ExistingObjects(Mutex::new(LruCache::sparse(OBJECTS_MAX)))
+        ExistingObjects(SizedCache::with_entries(OBJECTS_MAX))
     }
 }
 
 impl ExistingObjects {
     pub fn contains(&self, object: ObjectId, now: Instant) -> bool {
-        let found_at = self.0.lock().get(&object).copied();
-        found_at.is_some_and(|found_at| now < found_at + REMEMBERED_FOR)
+        self.0.get(&object).is_some_and(|found_at| now < found_at + REMEMBERED_FOR)
     }
 
     pub fn remember(&self, object: ObjectId, now: Instant) {
-        self.0.lock().put(object, now);
+        self.0.put(object, now);
     }
 
     pub fn forget(&self, object: ObjectId) {
-        self.0.lock().pop(&object);
+        self.0.remove(&object);
     }
 }
 
@@ -56,7 +53,7 @@ mod tests {
     #[test]
     fn the_number_of_objects_is_limited() {
         let (existing, now) = (ExistingObjects::default(), Instant::now());
-        for number in 0..=OBJECTS_MAX.get() {
+        for number in 0..=OBJECTS_MAX {
             existing.remember(object(number), now);
         }
         assert!(!existing.contains(object(0), now));

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{LeaderSchedule, ReadError, Request};
 use cratekeeper_domain::limits::{QUOTA_GRACE_MS, QUOTA_PAUSE_MS};
 use cratekeeper_domain::{
@@ -14,7 +13,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
-use crate::app::App;
+use crate::app::{App, UNLIMITED};
 use crate::storage::retention::forecast;
 use crate::storage::usage::team_of;
 
@@ -51,7 +50,8 @@ pub fn full_quota<'a>(
             return Ok(None);
         };
 
-        in_background(app, move |app| {
+        // The sum of a team can need the row of every package.
+        app.read(&UNLIMITED, move |app| {
             if may_finish(app, &team, filled_at_ms)? {
                 return Ok(None);
             }
@@ -97,14 +97,14 @@ impl FullQuota {
             };
 
             let team = self.team.clone();
-            let adding = in_background(app, move |app| {
+            let adding = app.read(&UNLIMITED, move |app| {
                 let mut unused_bytes = 0;
                 for id in app.storage.usage.team_packages(&app.cluster, &team)? {
                     if app.cluster.can_see_package(&visibility, &id)? {
                         unused_bytes += forecast.packages.get(&id).map_or(0, |it| it.unused_bytes);
                     }
                 }
-                Ok(unused_bytes)
+                Ok::<_, ReadError>(unused_bytes)
             });
             Ok(self.sentence(adding.await?))
         }
@@ -138,7 +138,7 @@ pub fn keep_warning(app: Arc<App>) -> BoxFuture<'static, ()> {
             }
 
             // This fails while the rows catch up.
-            let changes = in_background(&app, changed_levels).await;
+            let changes = app.read(&UNLIMITED, changed_levels).await;
             schedule.pause(PAUSE_MAX.min(began_at.elapsed() * PAUSE_FACTOR));
             seen = changes.as_ref().is_ok_and(Vec::is_empty).then_some(writes);
             if changes.is_ok_and(|changes| !changes.is_empty())
@@ -154,7 +154,7 @@ async fn report(app: &Arc<App>) -> anyhow::Result<()> {
     let deadline = || Instant::now() + app.settings.request_timeout;
     // A new leader may lack the last changes, and would warn a second time.
     app.cluster.barrier(deadline()).await?;
-    for change in in_background(app, changed_levels).await? {
+    for change in app.read(&UNLIMITED, changed_levels).await? {
         let request = Request::new(Actor::default(), change);
         app.cluster.execute(request, deadline()).await?;
     }
@@ -183,16 +183,6 @@ fn changed_levels(app: &App) -> Result<Vec<StorageCommand>, ReadError> {
         }
     }
     Ok(changes)
-}
-
-/// The sum of a team can need the row of every package.
-async fn in_background<T: Send + 'static>(
-    app: &Arc<App>,
-    read: impl FnOnce(&App) -> Result<T, ReadError> + Send + 'static,
-) -> Result<T, ReadError> {
-    let node = Arc::clone(app);
-    let reading = spawn_blocking(move || read(&node));
-    reading.await.map_err(|_| ReadError::NotReady)?
 }
 
 #[cfg(test)]

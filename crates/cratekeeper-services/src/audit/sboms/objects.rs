@@ -2,13 +2,12 @@
 
 use std::io;
 
+use cratekeeper_base::compute;
 use cratekeeper_domain::SbomObject;
 use cratekeeper_formats::sbom::Sbom;
 use cratekeeper_store::{Store, StoreError};
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
-
-use cratekeeper_base::compute;
 
 /// The reason why a stored list cannot be read.
 #[derive(Debug, thiserror::Error)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{on_own_thread, with_causes};
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{SbomObject, Visibility};
 use cratekeeper_downloads::UnknownUses;
@@ -23,7 +23,6 @@ use crate::app::App;
 use crate::audit::sboms::workers::Workers;
 use crate::releases::in_use::releases_in_use;
 use crate::releases::platforms::platforms;
-use cratekeeper_base::on_own_thread;
 
 const TICK: Duration = Duration::from_secs(1);
 /// Time until unreadable lists are read again, and until releases in use are looked for without a request.

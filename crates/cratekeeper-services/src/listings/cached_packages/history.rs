@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Event, PublicEvent, PublicFile, PublicId, StreamId, UseEvent};
 use tokio::time::timeout;
 
 use super::index::Index;
-use crate::app::App;
+use crate::app::{App, UNLIMITED};
 
 /// Number of rows or events that are read in one step.
 const STEP_ITEMS: usize = 500;
@@ -23,12 +22,12 @@ pub(super) async fn read(app: &Arc<App>, known: Option<u64>) -> anyhow::Result<u
     drop(timeout(RECORD_WAIT_MAX, app.mirrors.record_waiting()).await);
 
     // Events that arrive meanwhile are read again later, which changes nothing.
-    let (newest, shared) = (*app.cluster.sequence().borrow(), Arc::clone(app));
-    let reading = spawn_blocking(move || match known {
-        Some(sequence) => follow(&shared, sequence, newest),
-        None => collect(&shared),
-    });
-    reading.await??;
+    let newest = *app.cluster.sequence().borrow();
+    app.read(&UNLIMITED, move |app| match known {
+        Some(sequence) => follow(app, sequence, newest),
+        None => collect(app),
+    })
+    .await?;
     Ok(newest)
 }
 

@@ -9,7 +9,7 @@ use time::{Date, OffsetDateTime};
 use tokio::time::Instant;
 
 use super::index::Index;
-use crate::app::App;
+use crate::app::{App, UNLIMITED};
 
 /// Number of sizes that are read in one step.
 const STEP_ITEMS: usize = 500;
@@ -58,9 +58,9 @@ impl RecordReader {
 
 /// Asks the store for the missing sizes of the crates that were used since then.
 pub(super) async fn measure(app: &Arc<App>, since_ms: u64) -> anyhow::Result<()> {
-    let reading = Arc::clone(app);
-    let unmeasured =
-        spawn_blocking(move || reading.listings.cached_packages.index().unmeasured(since_ms));
+    let unmeasured = app.read(&UNLIMITED, move |app| {
+        anyhow::Ok(app.listings.cached_packages.index().unmeasured(since_ms))
+    });
     for tarballs in unmeasured.await?.chunks(STEP_ITEMS) {
         let checksums = tarballs.iter().map(|(_, checksum)| *checksum);
         let sizes = app.store.sizes(checksums.collect()).await?;

@@ -8,7 +8,6 @@ use cratekeeper_formats::image::contents::Manifest;
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use cratekeeper_store::StoreError;
 use futures::TryStreamExt;
-use parking_lot::Mutex;
 
 use super::basis::Basis;
 use crate::app::App;
@@ -20,11 +19,11 @@ const CONFIGURATION_BYTES_MAX: u64 = 1 << 20;
 /// The year 2001. Reproducible builds state a fixed time before that.
 const REAL_TIME_MS_MIN: u64 = 1_000_000_000_000;
 
-pub(super) struct BuildTimes(Mutex<SizedCache<ContentDigest, Option<u64>>>);
+pub(super) struct BuildTimes(SizedCache<ContentDigest, Option<u64>>);
 
 impl Default for BuildTimes {
     fn default() -> BuildTimes {
-        BuildTimes(Mutex::new(SizedCache::new(CACHE_BYTES_MAX)))
+        BuildTimes(SizedCache::new(CACHE_BYTES_MAX))
     }
 }
 
@@ -77,8 +76,7 @@ async fn built_at_ms(
 ) -> anyhow::Result<Option<u64>> {
     let digest = ContentDigest::parse(&release.name)?;
     let cache = &app.storage.retention.build_times.0;
-    let cached = cache.lock().get(&digest);
-    let stated_ms = match cached {
+    let stated_ms = match cache.get(&digest) {
         Some(known) => known,
         None => match Box::pin(read(app, image, digest)).await {
             Err(error) if matches!(error.downcast_ref(), Some(StoreError::Unavailable(_))) => {
@@ -89,7 +87,7 @@ async fn built_at_ms(
             Ok(found) => found,
         },
     };
-    cache.lock().insert(digest, stated_ms, 0);
+    cache.put(digest, stated_ms);
 
     // A wrong clock must not make an image the newest forever.
     Ok(stated_ms.filter(|it| REAL_TIME_MS_MIN < *it).map(|it| it.min(release.published_at_ms)))

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use cratekeeper_base::on_own_thread;
 use cratekeeper_base::timestamp::parse_rfc3339;
 use cratekeeper_cluster::{ExecuteError, Request};
 use cratekeeper_domain::limits::{
@@ -31,7 +32,6 @@ use super::inventory::Inventory;
 use super::restore::unhide_all;
 use super::survey::{Forecast, Step, survey};
 use crate::app::App;
-use cratekeeper_base::on_own_thread;
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of plans for a package that keeps changing. It then waits for the next run.

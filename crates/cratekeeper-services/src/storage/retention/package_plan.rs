@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::run_in_place;
+use cratekeeper_base::{on_own_thread, run_in_place};
 use cratekeeper_domain::{Feature, Format, PackageId, day_of};
 use cratekeeper_formats::retention::{self as planner, Unit};
 use futures::FutureExt;
@@ -19,7 +19,6 @@ use super::forecasts::last_forecast;
 use super::inventory::Inventory;
 use super::survey::Forecast;
 use crate::app::App;
-use cratekeeper_base::on_own_thread;
 
 /// Maximum number of packages that are planned for people at the same time. Each needs a thread, and all its releases in memory.
 const PLANS_MAX: usize = 2;

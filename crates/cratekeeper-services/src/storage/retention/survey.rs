@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::on_own_thread;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Format, PackageId, RetentionRules};
 use cratekeeper_downloads::ExistingReleases;
@@ -16,7 +17,6 @@ use super::build_times;
 use super::dependencies::{Departure, Departures, NEVER, Protection};
 use super::inventory::Inventory;
 use crate::app::App;
-use cratekeeper_base::on_own_thread;
 
 /// [`PackageForecast::unused_bytes`] is about this time.
 pub const UNUSED_DAYS: u32 = 90;
