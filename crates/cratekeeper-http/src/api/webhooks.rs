@@ -22,9 +22,6 @@ use crate::request::confirmed::ConfirmedCaller;
 use crate::request::extractors::Admin;
 use crate::request::read_blocking::read_blocking;
 
-/// Number of events that are read in one call.
-const EVENTS_READ: usize = 100;
-
 /// List webhooks.
 ///
 /// Shows how far each receiver is, and why it gets no events at the moment. Needs the scope `admin`.
@@ -98,18 +95,14 @@ impl From<Progress> for api::Webhook {
 }
 
 fn count_waiting(app: &App, webhook: &Webhook, after: u64) -> Result<usize, ApiError> {
-    let (mut waiting, mut read) = (0, after);
-    while waiting < WAITING_EVENTS_COUNTED_MAX && read < after + WAITING_EVENTS_READ_MAX {
-        let events = app.cluster.events(read, EVENTS_READ)?;
-        let Some(last) = events.last() else {
+    let mut waiting = 0;
+    for recorded in app.cluster.events_in(after, after + WAITING_EVENTS_READ_MAX) {
+        waiting += usize::from(webhook.selects(&app.cluster, &recorded?)?.is_some());
+        if waiting == WAITING_EVENTS_COUNTED_MAX {
             break;
-        };
-        read = last.sequence;
-        for recorded in &events {
-            waiting += usize::from(webhook.selects(&app.cluster, recorded)?.is_some());
         }
     }
-    Ok(waiting.min(WAITING_EVENTS_COUNTED_MAX))
+    Ok(waiting)
 }
 
 /// Send a test message.

@@ -256,10 +256,8 @@ async fn specification(
     let available = gem.available(&version).ok_or_else(nothing)?;
     request.note_use(&id, &version);
     let file = available.files.values().next().ok_or_else(nothing)?;
-    let before = file.sequence.saturating_sub(1);
-    let published = request.app.cluster.events(before, 1)?;
     let Some(Event::Package(PackageEvent::FilesPublished { upload })) =
-        published.first().map(|it| &it.event)
+        request.app.cluster.event(file.sequence)?.map(|it| it.event)
     else {
         let fault = format!("event {} published no files", file.sequence);
         return Err(ApiError::broken("cannot describe the gem", fault));
