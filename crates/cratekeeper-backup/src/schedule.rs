@@ -1,15 +1,15 @@
 //! Automatic backups, which the leader creates. A new leader continues where the backup ends. Two nodes that both consider
 //! themselves the leader do no harm, because the manifest is replaced conditionally.
 
-use std::sync::Arc;
+use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use cratekeeper_cluster::{Cluster, LeaderSchedule};
-use cratekeeper_store::RecordStore;
+use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn};
+use cratekeeper_store::{RecordStore, Store};
+use futures::future::BoxFuture;
 use time::OffsetDateTime;
 
-use crate::app::App;
 use crate::archive::Archive;
 use crate::copies::CopySpace;
 use crate::create::{CreateOptions, CreatedBackup, create};
@@ -32,7 +32,12 @@ pub struct BackupSettings {
 }
 
 /// Runs until it is aborted. The next backup continues one that was aborted.
-pub async fn run_scheduled_backups(app: Arc<App>, settings: BackupSettings) {
+pub async fn run_scheduled_backups(
+    cluster: Cluster,
+    store: Store,
+    spool: PathBuf,
+    settings: BackupSettings,
+) {
     let record_store = match settings.to.open().await {
         Ok(record_store) => record_store,
         Err(error) => {
@@ -44,33 +49,54 @@ pub async fn run_scheduled_backups(app: Arc<App>, settings: BackupSettings) {
     metrics::counter!("cratekeeper_backup_failures_total").increment(0);
     metrics::counter!("cratekeeper_backup_events_total").increment(0);
 
-    let (cluster, BackupSettings { every, packages, reserve_bytes, .. }) = (&app.cluster, settings);
-    let source = Source::Here(cluster.clone(), app.store.clone());
-    let time_ms = || (cluster.is_leader() && cluster.readiness().ready).then(|| cluster.time_ms());
-    let mut schedule = LeaderSchedule::default();
-    loop {
-        if schedule.next(time_ms).await.is_first
-            && let Some(last) = last_success(cluster, &record_store).await
-        {
-            succeeded_at(last);
-            schedule.pause(remaining(every, OffsetDateTime::now_utc() - last));
-            continue;
-        }
+    let source = Source::Here(cluster.clone(), store);
+    let task = ScheduledBackups { cluster: &cluster, source, record_store, spool, settings };
+    cluster.run_as_leader(task).await;
+}
 
-        let space = CopySpace { spool: app.settings.spool_dir.clone(), reserve_bytes };
-        let options =
-            CreateOptions { check: CheckTarballs::New, every, take_over: false, packages, space };
-        match create(&source, &record_store, options, &AtomicU64::new(0)).await {
-            Ok(created) => {
-                log_created(&created, &record_store);
-                schedule.pause(every);
+struct ScheduledBackups<'a> {
+    cluster: &'a Cluster,
+    source: Source,
+    record_store: RecordStore,
+    spool: PathBuf,
+    settings: BackupSettings,
+}
+
+impl LeaderTask for ScheduledBackups<'_> {
+    fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
+        (cluster.is_leader() && cluster.readiness().ready).then(|| cluster.time_ms())
+    }
+
+    fn run(&mut self, turn: LeaderTurn) -> BoxFuture<'_, Duration> {
+        Box::pin(async move {
+            let BackupSettings { every, packages, reserve_bytes, .. } = self.settings;
+            if turn.is_first
+                && let Some(last) = last_success(self.cluster, &self.record_store).await
+            {
+                succeeded_at(last);
+                return remaining(every, OffsetDateTime::now_utc() - last);
             }
-            Err(error) => {
-                tracing::error!(place = record_store.describe(), error = %format!("{error:#}"), "backup failed");
-                metrics::counter!("cratekeeper_backup_failures_total").increment(1);
-                schedule.pause(every.min(RETRY_DELAY));
+
+            let space = CopySpace { spool: self.spool.clone(), reserve_bytes };
+            let options = CreateOptions {
+                check: CheckTarballs::New,
+                every,
+                take_over: false,
+                packages,
+                space,
+            };
+            match create(&self.source, &self.record_store, options, &AtomicU64::new(0)).await {
+                Ok(created) => {
+                    log_created(&created, &self.record_store);
+                    every
+                }
+                Err(error) => {
+                    tracing::error!(place = self.record_store.describe(), error = %format!("{error:#}"), "backup failed");
+                    metrics::counter!("cratekeeper_backup_failures_total").increment(1);
+                    every.min(RETRY_DELAY)
+                }
             }
-        }
+        })
     }
 }
 
@@ -90,8 +116,7 @@ fn log_created(created: &CreatedBackup, record_store: &RecordStore) {
     succeeded_at(created.manifest.updated_at);
     metrics::histogram!("cratekeeper_backup_duration_seconds").record(created.took.as_secs_f64());
     metrics::counter!("cratekeeper_backup_events_total").increment(created.events);
-    let missing = created.missing();
-    let missing: Vec<String> = missing.iter().map(ToString::to_string).collect();
+    let missing: Vec<String> = created.missing().iter().map(ToString::to_string).collect();
     if !missing.is_empty() {
         metrics::counter!("cratekeeper_backup_failures_total").increment(1);
         let named = &missing[..missing.len().min(MISSING_LISTED_MAX)];

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_cluster::{LeaderSchedule, ReadError, Request};
+use cratekeeper_cluster::{LeaderTask, LeaderTurn, ReadError};
 use cratekeeper_domain::limits::{QUOTA_GRACE_MS, QUOTA_PAUSE_MS};
 use cratekeeper_domain::{
     Actor, PackageId, QuotaLevel, StorageCommand, TeamName, Visibility, format_size,
@@ -128,35 +128,44 @@ impl FullQuota {
 
 /// On the leader, records each team that reaches or leaves a level of its quota. Runs until it is aborted.
 pub fn keep_warning(app: Arc<App>) -> BoxFuture<'static, ()> {
-    Box::pin(async move {
-        let (cluster, mut schedule, mut seen) = (&app.cluster, LeaderSchedule::default(), None);
-        loop {
-            let turn = schedule.next(|| cluster.is_leader().then(|| cluster.time_ms())).await;
-            let (writes, began_at) = (cluster.package_writes(), Instant::now());
-            if !turn.is_first && seen == Some(writes) {
-                continue;
+    app.cluster.run_as_leader(QuotaWatch { app: Arc::clone(&app), seen_writes: None })
+}
+
+struct QuotaWatch {
+    app: Arc<App>,
+    /// The number of writes to packages at which all recorded levels were right.
+    seen_writes: Option<u64>,
+}
+
+impl LeaderTask for QuotaWatch {
+    fn run(&mut self, turn: LeaderTurn) -> BoxFuture<'_, Duration> {
+        Box::pin(async move {
+            let writes = self.app.cluster.package_writes();
+            if !turn.is_first && self.seen_writes == Some(writes) {
+                return Duration::ZERO;
             }
 
+            let began_at = Instant::now();
             // This fails while the rows catch up.
-            let changes = app.read(&UNLIMITED, changed_levels).await;
-            schedule.pause(PAUSE_MAX.min(began_at.elapsed() * PAUSE_FACTOR));
-            seen = changes.as_ref().is_ok_and(Vec::is_empty).then_some(writes);
+            let changes = self.app.read(&UNLIMITED, changed_levels).await;
+            let pause = PAUSE_MAX.min(began_at.elapsed() * PAUSE_FACTOR);
+            self.seen_writes = changes.as_ref().is_ok_and(Vec::is_empty).then_some(writes);
             if changes.is_ok_and(|changes| !changes.is_empty())
-                && let Err(error) = report(&app).await
+                && let Err(error) = report(&self.app).await
             {
                 tracing::debug!(%error, "cannot record the level of a quota; trying again");
             }
-        }
-    })
+            pause
+        })
+    }
 }
 
 async fn report(app: &Arc<App>) -> anyhow::Result<()> {
-    let deadline = || Instant::now() + app.settings.request_timeout;
+    let limit = app.settings.request_timeout;
     // A new leader may lack the last changes, and would warn a second time.
-    app.cluster.barrier(deadline()).await?;
+    app.cluster.barrier(Instant::now() + limit).await?;
     for change in app.read(&UNLIMITED, changed_levels).await? {
-        let request = Request::new(Actor::default(), change);
-        app.cluster.execute(request, deadline()).await?;
+        app.cluster.execute_within(Actor::default(), change.into(), limit).await?;
     }
     Ok(())
 }

@@ -66,7 +66,7 @@ impl Basis {
         (deadline.day <= self.delete_on()).then_some(Action::Mark)
     }
 
-    /// Lets releases wait for a dependent that goes on this day. If that is not due yet, their marks no longer count.
+    /// Lets releases wait for a dependent that is deleted on this day. If that is not due yet, their marks no longer count.
     pub(super) fn postponed(&self, own: Deadline, day: u32) -> Deadline {
         let is_marked = own.is_marked && day <= own.day.max(self.delete_on());
         Deadline { day: own.day.max(day), is_marked }

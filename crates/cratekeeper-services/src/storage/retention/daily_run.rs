@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use cratekeeper_base::on_own_thread;
 use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_cluster::{ExecuteError, Request};
+use cratekeeper_cluster::ExecuteError;
 use cratekeeper_domain::limits::{
     RELEASES_PER_COMMAND_MAX, REMOVALS_PER_DAY_MAX, RESTORABLE_DAYS_MIN,
 };
@@ -342,9 +342,8 @@ impl<'a> DailyRun<'a> {
         let position = self.basis.storage.rules_position();
         ensure!(cluster.storage().rules_position() == position, "the rules have changed");
 
-        let request = Request::new(Actor::default(), command);
-        let outcome = cluster.execute(request, Instant::now() + COMMAND_TIMEOUT);
-        Ok(outcome.await?.events.len() as u64)
+        let outcome = cluster.execute_within(Actor::default(), command, COMMAND_TIMEOUT).await?;
+        Ok(outcome.events.len() as u64)
     }
 }
 

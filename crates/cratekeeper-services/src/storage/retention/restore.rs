@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context;
-use cratekeeper_cluster::{Cluster, ReadError, Request};
+use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::format::without_platform;
 use cratekeeper_domain::limits::{RELEASE_TAGS_PER_COMMAND_MAX, RELEASES_PER_COMMAND_MAX};
 use cratekeeper_domain::{
@@ -11,7 +11,6 @@ use cratekeeper_domain::{
     names_version,
 };
 use cratekeeper_formats::image::attached::subject_of;
-use tokio::time::Instant;
 
 use crate::app::App;
 use crate::releases::retired_tags::tagged;
@@ -94,11 +93,11 @@ pub(super) async fn unhide_all(app: &App) -> anyhow::Result<()> {
         for batch in
             hidden.chunks(RELEASES_PER_COMMAND_MAX.min(RELEASE_TAGS_PER_COMMAND_MAX / tags_max))
         {
-            let change = ReleaseChange::Unhide { releases: batch.to_vec() };
-            let request = Request::new(Actor::default(), change.of(id.clone()));
-            let outcome =
-                app.cluster.execute(request, Instant::now() + app.settings.publish_deadline);
-            outcome.await.with_context(|| format!("cannot restore the hidden versions of {id}"))?;
+            let command = ReleaseChange::Unhide { releases: batch.to_vec() }.of(id.clone());
+            app.cluster
+                .execute_within(Actor::default(), command.into(), app.settings.publish_deadline)
+                .await
+                .with_context(|| format!("cannot restore the hidden versions of {id}"))?;
         }
     }
     Ok(())
