@@ -7,7 +7,6 @@ use cratekeeper_domain::{
     AdvisoryKind, CRATES_IO, CrateVerdicts, PublicAdvisory, PublicId, UpstreamCrateId, Verdict,
 };
 use cratekeeper_downloads::Downloader;
-use cratekeeper_mirror::MirrorFailure;
 use cratekeeper_mirror::public::owner::is_public;
 use cratekeeper_mirror::public::verdicts::PublicVerdicts;
 
@@ -26,7 +25,7 @@ pub struct Spread {
 }
 
 /// Leaves out what no advisory calls malware anymore.
-pub fn spreads(app: &App, found: &MalwareInUse) -> Result<Vec<(Package, Spread)>, MirrorFailure> {
+pub fn spreads(app: &App, found: &MalwareInUse) -> Result<Vec<(Package, Spread)>, ReadError> {
     // Advisories are not about crates of other registries with the same names.
     let crates_io = app.mirrors.of(CRATES_IO).map(|mirror| &mirror.name);
     let mut all = Vec::new();
@@ -69,8 +68,9 @@ fn of_package(
     app: &App,
     id: &PublicId,
     versions: &BTreeMap<String, BTreeSet<Downloader>>,
-) -> Result<Spread, MirrorFailure> {
-    let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, id)?;
+) -> Result<Spread, ReadError> {
+    let verdicts =
+        PublicVerdicts::under(app.cluster.policy()?, &app.cluster, &app.mirrors.osv, id)?;
     let mut spread = Spread::default();
     for (version, holders) in versions {
         let judged = verdicts.at(None, app.cluster.time_ms()).explain(version);
