@@ -1,10 +1,11 @@
 //! When the last backup was created. Every node reads it from the backup itself, because only the leader creates backups.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::{Freshness, Latest, TASK_PANICKED};
 use time::OffsetDateTime;
-use tokio::sync::Mutex;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 use crate::archive::Archive;
 use crate::place::PlaceSettings;
@@ -36,7 +37,7 @@ pub struct BackupStatusCache {
     /// `None` without automatic backups.
     place: Option<PlaceSettings>,
     every: Duration,
-    known: Mutex<Option<(Instant, BackupStatus)>>,
+    known: Latest<BackupStatus>,
 }
 
 impl BackupStatusCache {
@@ -44,7 +45,7 @@ impl BackupStatusCache {
         BackupStatusCache {
             place: settings.map(|settings| settings.to.clone()),
             every: settings.map(|settings| settings.every).unwrap_or_default(),
-            known: Mutex::default(),
+            known: Latest::new(Freshness::lasting(KEPT_FOR)),
         }
     }
 
@@ -56,43 +57,43 @@ impl BackupStatusCache {
     /// Returns the state of the backups of `history`, or `None` if automatic backups are not configured.
     pub async fn status(&self, history: &str) -> Option<BackupStatus> {
         let place = self.place.as_ref()?;
-        let mut known = self.known.lock().await;
-        if let Some((read_at, status)) = &*known {
-            let kept_for = match status.finished_at_ms {
-                Some(_) => KEPT_FOR,
-                None => NOTHING_KEPT_FOR,
-            };
-            if read_at.elapsed() < kept_for {
-                return Some(status.clone());
-            }
-        }
-        let status = read(place, history).await;
-        *known = Some((Instant::now(), status.clone()));
-        Some(status)
+        let is_fresh =
+            |it: &BackupStatus, age| it.finished_at_ms.is_some() || age < NOTHING_KEPT_FOR;
+        let (location, history) = (place.clone(), history.to_owned());
+        let refresh = Box::pin(async move { anyhow::Ok(read(&location, &history).await) });
+        Some(match self.known.current_if(is_fresh, refresh).await {
+            Ok(status) => Arc::unwrap_or_clone(status),
+            Err(_) => unknown(place, TASK_PANICKED.to_owned()),
+        })
     }
 }
 
-async fn read(place: &PlaceSettings, history: &str) -> BackupStatus {
-    let unknown = |problem: String| BackupStatus {
+fn unknown(place: &PlaceSettings, problem: String) -> BackupStatus {
+    BackupStatus {
         location: place.describe(),
         finished_at_ms: None,
         sequence: None,
         problem: Some(problem),
-    };
+    }
+}
+
+async fn read(place: &PlaceSettings, history: &str) -> BackupStatus {
     let finding = async {
         let record_store = place.open().await?;
         Archive::find(&record_store).await
     };
     let found = match timeout(READ_TIMEOUT, finding).await {
         Ok(Ok(found)) => found,
-        Ok(Err(error)) => return unknown(format!("{error:#}")),
-        Err(_) => return unknown("the location did not respond within 2 seconds".to_owned()),
+        Ok(Err(error)) => return unknown(place, format!("{error:#}")),
+        Err(_) => {
+            return unknown(place, "the location did not respond within 2 seconds".to_owned());
+        }
     };
     let manifest = found.map(|archive| archive.manifest);
     if let Some(manifest) = &manifest
         && manifest.owner.history != history
     {
-        return unknown("the location contains a backup of another history".to_owned());
+        return unknown(place, "the location contains a backup of another history".to_owned());
     }
     // The first backup is not finished until it has all packages.
     let finished = manifest.and_then(|it| Some((it.succeeded_at()?, it.last_sequence)));

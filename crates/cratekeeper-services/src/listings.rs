@@ -6,6 +6,7 @@ mod crates;
 pub mod known_needs;
 mod mirrored;
 mod packages;
+pub(crate) mod tarball_sizes;
 
 use std::hash::Hash;
 use std::sync::Arc;
@@ -20,6 +21,7 @@ pub use crates::ListedCrate;
 use known_needs::KnownNeeds;
 pub use mirrored::{ListedMirroredCrate, VerdictSummary};
 pub use packages::recommended;
+use tarball_sizes::TarballSizes;
 
 /// Maximum number of packages of each kind. One needs about 500 bytes.
 const KEPT_MAX: usize = 10_000;
@@ -29,6 +31,7 @@ const FOLLOWED_MAX: usize = 500;
 pub struct Listings {
     pub cached_packages: CachedPackages,
     pub known_needs: KnownNeeds,
+    pub(crate) tarball_sizes: TarballSizes,
     packages: Summaries<PackageId, packages::Shortlist>,
     crates: Summaries<CanonicalName, ListedCrate>,
     mirrored_crates: Summaries<UpstreamCrateId, ListedMirroredCrate>,
@@ -44,6 +47,7 @@ impl Default for Listings {
         Listings {
             cached_packages: CachedPackages::default(),
             known_needs: KnownNeeds::default(),
+            tarball_sizes: TarballSizes::default(),
             packages: SizedCache::with_entries(KEPT_MAX),
             crates: SizedCache::with_entries(KEPT_MAX),
             mirrored_crates: SizedCache::with_entries(KEPT_MAX),

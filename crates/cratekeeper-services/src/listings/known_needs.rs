@@ -83,7 +83,7 @@ impl Index {
         let cheaper_than_all = (self.needs.len() + self.unread.len()).max(STEP_MAX - 1) as u64;
         let is_near = |read: &u64| newest.saturating_sub(*read) <= cheaper_than_all;
         let has_all_events = match self.sequence.filter(is_near) {
-            Some(read) => self.follow(cluster, read)?,
+            Some(read) => self.follow(cluster, read, newest)?,
             None if self.list(cluster, newest)? => true,
             None => return Ok(Progress::Blocked),
         };
@@ -116,10 +116,10 @@ impl Index {
     }
 
     /// Marks the packages of the next events as unread. Returns whether these were the last events.
-    fn follow(&mut self, cluster: &Cluster, after: u64) -> Result<bool, ReadError> {
-        let events = cluster.events(after, STEP_MAX)?;
-        let is_last = events.len() < STEP_MAX;
-        for recorded in events {
+    fn follow(&mut self, cluster: &Cluster, after: u64, newest: u64) -> Result<bool, ReadError> {
+        let until = newest.min(after + STEP_MAX as u64);
+        for event in cluster.events_in(after, until) {
+            let recorded = event?;
             self.sequence = Some(recorded.sequence);
             if let (StreamId::Package(id), Event::Package(_)) = (recorded.stream, recorded.event)
                 && has_needs(id.format())
@@ -127,7 +127,7 @@ impl Index {
                 self.unread.insert(id);
             }
         }
-        Ok(is_last)
+        Ok(until == newest)
     }
 
     fn read(&mut self, cluster: &Cluster, id: &PackageId) -> Result<(), ReadError> {

@@ -30,8 +30,7 @@ pub fn needs_of(
     uploads.sort_unstable();
     uploads.dedup_by_key(|(_, sequence)| *sequence);
     for (_, sequence) in uploads.into_iter().rev() {
-        let events = cluster.events(sequence.saturating_sub(1), 1)?;
-        if let Some((_, facts)) = events.first().and_then(facts) {
+        if let Some((_, facts)) = cluster.event(sequence)?.as_ref().and_then(facts) {
             return Ok(needs(format, facts));
         }
     }

@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use cratekeeper_cluster::{Cluster, PackageUsage, ReadError};
 use cratekeeper_domain::{Access, NameOwner, PackageId, Policy, StreamId, TeamName};
-use mirrored_crates::TarballSizes;
 use parking_lot::Mutex;
 pub use report::{UsageQuestion, report};
 
@@ -20,7 +19,8 @@ const NEW_EVENTS_MAX: usize = 256;
 #[derive(Default)]
 pub struct Usage {
     shares: Mutex<Option<TeamShares>>,
-    tarball_sizes: TarballSizes,
+    /// Held while mirrored crates are measured.
+    measurement: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// The packages that count for a team, with their bytes.
@@ -94,12 +94,11 @@ fn changed_between(
     until: u64,
 ) -> Result<Vec<PackageUsage>, ReadError> {
     let mut changed = Vec::new();
-    // One by one, because events about mirrors can be large.
-    for sequence in after..until {
-        let id = match cluster.events(sequence, 1)?.pop().map(|it| it.stream) {
-            Some(StreamId::Crate(name)) => name.id(),
-            Some(StreamId::Image(name)) => name.id(),
-            Some(StreamId::Package(id)) => id,
+    for recorded in cluster.events_in(after, until) {
+        let id = match recorded?.stream {
+            StreamId::Crate(name) => name.id(),
+            StreamId::Image(name) => name.id(),
+            StreamId::Package(id) => id,
             _ => continue,
         };
         changed.extend(cluster.package_usage(&id)?);

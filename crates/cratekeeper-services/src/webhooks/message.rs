@@ -374,8 +374,7 @@ fn is_imported_mark(
     let Some(sequence) = last.filter(|_| is_imported) else {
         return Ok(false);
     };
-    let events = cluster.events(sequence - 1, 1)?;
-    Ok(events.first().is_some_and(|import| {
+    Ok(cluster.event(sequence)?.is_some_and(|import| {
         import.actor.login == marked.actor.login && marked.time_ms - import.time_ms < IMPORT_MS
     }))
 }

@@ -36,7 +36,7 @@ impl Payload {
     ) -> Result<Payload, ReadError> {
         while !self.is_full(webhook.format)
             && self.end < self.begin + EVENTS_READ_MAX
-            && let Some(recorded) = app.cluster.events(self.end, 1)?.pop()
+            && let Some(recorded) = app.cluster.event(self.end + 1)?
         {
             self.end = recorded.sequence;
             if let Some(kind) = webhook.selects(&app.cluster, &recorded)?

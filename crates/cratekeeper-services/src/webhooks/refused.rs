@@ -60,8 +60,8 @@ pub(super) fn refused_by(
         }
         (_, event) => {
             // The last event stands for the whole change. A new policy can replace a rule by others, and a worm infects hundreds of packages.
-            let next = app.cluster.events(recorded.sequence, 1)?;
-            if next.iter().any(|next| next.request == recorded.request) {
+            let next = app.cluster.event(recorded.sequence + 1)?;
+            if next.is_some_and(|next| next.request == recorded.request) {
                 return Ok(None);
             }
             if let Event::Public(_) = event {

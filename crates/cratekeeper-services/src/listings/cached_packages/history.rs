@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::index::Index;
 use crate::app::{App, UNLIMITED};
 
-/// Number of rows or events that are read in one step.
+/// Number of rows that are read in one step.
 const STEP_ITEMS: usize = 500;
 /// Maximum time that an update waits for the events about the last downloads.
 const RECORD_WAIT_MAX: Duration = Duration::from_secs(1);
@@ -56,27 +56,24 @@ fn collect(app: &App) -> Result<(), ReadError> {
     Ok(())
 }
 
-/// Adds the events after one sequence, at least up to another.
-fn follow(app: &App, mut after: u64, last: u64) -> Result<(), ReadError> {
+/// Adds the events after one sequence, and up to another.
+fn follow(app: &App, after: u64, last: u64) -> Result<(), ReadError> {
     let index = &app.listings.cached_packages.index;
     let mut changed = BTreeSet::new();
-    while after < last {
-        let events = app.cluster.events(after, STEP_ITEMS)?;
-        after = events.last().map_or(last, |newest| newest.sequence);
-        for recorded in events {
-            match (recorded.stream, recorded.event) {
-                (StreamId::Public(id), Event::Public(PublicEvent::PublicFileUsed { file })) => {
-                    let new = PublicFile::new(file, recorded.time_ms, recorded.time_ms);
-                    if !index.write().follow_file(&id, &new, recorded.sequence) {
-                        changed.insert(id);
-                    }
+    for event in app.cluster.events_in(after, last) {
+        let recorded = event?;
+        match (recorded.stream, recorded.event) {
+            (StreamId::Public(id), Event::Public(PublicEvent::PublicFileUsed { file })) => {
+                let new = PublicFile::new(file, recorded.time_ms, recorded.time_ms);
+                if !index.write().follow_file(&id, &new, recorded.sequence) {
+                    changed.insert(id);
                 }
-                (StreamId::Public(id), _) => drop(changed.insert(id)),
-                (StreamId::Use(krate, _), Event::Use(UseEvent::VersionUsed { checksum, .. })) => {
-                    (index.write()).add_tarball(&krate, checksum, recorded.time_ms);
-                }
-                _ => {}
             }
+            (StreamId::Public(id), _) => drop(changed.insert(id)),
+            (StreamId::Use(krate, _), Event::Use(UseEvent::VersionUsed { checksum, .. })) => {
+                (index.write()).add_tarball(&krate, checksum, recorded.time_ms);
+            }
+            _ => {}
         }
     }
 

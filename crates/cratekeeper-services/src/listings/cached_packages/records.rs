@@ -61,10 +61,11 @@ pub(super) async fn measure(app: &Arc<App>, since_ms: u64) -> anyhow::Result<()>
     let unmeasured = app.read(&UNLIMITED, move |app| {
         anyhow::Ok(app.listings.cached_packages.index().unmeasured(since_ms))
     });
+    let sizes = &app.listings.tarball_sizes;
     for tarballs in unmeasured.await?.chunks(STEP_ITEMS) {
         let checksums = tarballs.iter().map(|(_, checksum)| *checksum);
-        let sizes = app.store.sizes(checksums.collect()).await?;
-        let measured = Vec::from_iter(tarballs.iter().cloned().zip(sizes));
+        sizes.measure(&app.store, checksums.collect()).await?;
+        let measured = Vec::from_iter(tarballs.iter().map(|it| (it.clone(), sizes.get(&it.1))));
         change(app, move |index| {
             for ((key, checksum), size) in measured {
                 if let Some(bytes) = size {

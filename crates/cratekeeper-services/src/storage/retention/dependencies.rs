@@ -17,7 +17,6 @@ use graph::Graph;
 
 /// The day of a release that stays.
 pub(super) const NEVER: u32 = u32::MAX;
-const EVENTS_PER_READ: usize = 1_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Release {
@@ -103,19 +102,16 @@ impl Protection {
     /// Protects what the events since the pass need. After an error, the run must end.
     pub(super) async fn catch_up(&mut self, app: &App) -> anyhow::Result<()> {
         let (newest, mut new) = (*app.cluster.sequence().borrow(), NewVersions::new());
-        while self.sequence < newest {
-            let events = app.cluster.events(self.sequence, EVENTS_PER_READ)?;
-            self.sequence = events.last().map_or(newest, |it| it.sequence);
-
-            for recorded in events {
-                if let StreamId::Package(id) = recorded.stream
-                    && let Event::Package(event) = recorded.event
-                    && let Some(graph) = self.graphs.get_mut(&id.format())
-                {
-                    graph.follow(&id, &event);
-                    if let PackageEvent::FilesPublished { upload } = event {
-                        new.entry(id).or_default().insert(upload.version);
-                    }
+        for read in app.cluster.events_in(self.sequence, newest) {
+            let recorded = read?;
+            self.sequence = recorded.sequence;
+            if let StreamId::Package(id) = recorded.stream
+                && let Event::Package(event) = recorded.event
+                && let Some(graph) = self.graphs.get_mut(&id.format())
+            {
+                graph.follow(&id, &event);
+                if let PackageEvent::FilesPublished { upload } = event {
+                    new.entry(id).or_default().insert(upload.version);
                 }
             }
         }

@@ -30,7 +30,7 @@ impl Delivery<'_> {
         later: &mut LaterEvents,
     ) -> Result<Option<(RecordedEvent, Message)>, End> {
         while later.are_due
-            && let Some(recorded) = self.app.cluster.events(later.after, 1)?.pop()
+            && let Some(recorded) = self.app.cluster.event(later.after + 1)?
         {
             if let Some(kind) = self.webhook.selects(&self.app.cluster, &recorded)?
                 && let Some(message) = self.message(kind, &recorded).await?
