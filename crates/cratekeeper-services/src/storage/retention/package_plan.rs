@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_base::{on_own_thread, run_in_place};
+use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Feature, Format, PackageId, day_of};
 use cratekeeper_formats::retention::{self as planner, Unit};
 use futures::FutureExt;
@@ -55,14 +56,16 @@ pub enum Fate {
 }
 
 /// Plans a package as it is now, newest release first. The forecast adds what others need, and its proposed rules, if it has some.
+///
+/// Returns `None` while this node still builds its rows, as after an upgrade. Any release may then have a mark.
 pub fn plan<'a>(
     app: &'a Arc<App>,
     id: &'a PackageId,
     forecast: Option<Arc<Forecast>>,
-) -> BoxFuture<'a, anyhow::Result<Vec<PlannedRelease>>> {
+) -> BoxFuture<'a, anyhow::Result<Option<Vec<PlannedRelease>>>> {
     async move {
         if id.format() == Format::Crate {
-            return Ok(Vec::new());
+            return Ok(Some(Vec::new()));
         }
         let turn = PLANS.acquire().await;
         let (node, package) = (Arc::clone(app), id.clone());
@@ -79,31 +82,44 @@ pub fn plan<'a>(
             let holds = forecast.as_ref().map(|it| it.holds_of(&package));
             Ok(releases(&package, &inventory, &basis, holds.unwrap_or_default()))
         };
-        on_own_thread(planning.boxed()).await
+        if_ready(on_own_thread(planning.boxed()).await)
     }
     .boxed()
 }
 
-/// Returns the day of deletion and the rule for each release whose mark still counts. Starts no pass.
+/// Returns the day of deletion and the rule for each release whose mark still counts. Starts no pass. `None` means the same as for [`plan`].
 pub async fn scheduled_deletions(
     app: &Arc<App>,
     id: &PackageId,
-) -> anyhow::Result<BTreeMap<String, (u32, String)>> {
+) -> anyhow::Result<Option<BTreeMap<String, (u32, String)>>> {
     if app.cluster.feature_level()? < Feature::SCHEDULED_DELETIONS.level
         || id.format() == Format::Crate
-        || run_in_place(|| app.cluster.release_marks(id))?.scheduled.is_empty()
     {
-        return Ok(BTreeMap::new());
+        return Ok(Some(BTreeMap::new()));
+    }
+    let Some(marks) = if_ready(run_in_place(|| Ok(app.cluster.release_marks(id)?)))? else {
+        return Ok(None);
+    };
+    if marks.scheduled.is_empty() {
+        return Ok(Some(BTreeMap::new()));
     }
 
     let forecast = last_forecast(app).filter(|it| it.today == day_of(app.cluster.time_ms()));
+    let Some(all) = plan(app, id, forecast).await? else { return Ok(None) };
     let mut scheduled = BTreeMap::new();
-    for planned in plan(app, id, forecast).await?.into_iter().filter(|it| it.is_marked) {
+    for planned in all.into_iter().filter(|it| it.is_marked) {
         if let Fate::Goes { day, rule } = planned.fate {
             scheduled.extend(planned.members.into_iter().map(|name| (name, (day, rule.clone()))));
         }
     }
-    Ok(scheduled)
+    Ok(Some(scheduled))
+}
+
+fn if_ready<T>(read: anyhow::Result<T>) -> anyhow::Result<Option<T>> {
+    match read {
+        Err(error) if matches!(error.downcast_ref(), Some(ReadError::NotReady)) => Ok(None),
+        other => other.map(Some),
+    }
 }
 
 fn releases(
@@ -140,5 +156,17 @@ fn fate(by_rules: planner::Fate, day: u32, held_by: Option<Arc<Release>>) -> Fat
         }
         (_, Some(dependent)) => Fate::NeededBy(dependent),
         (_, None) => Fate::Stays("may be needed by a version that cannot be read".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_missing_rows_make_marks_unknown() {
+        assert_eq!(if_ready(Ok(0)).unwrap(), Some(0));
+        assert_eq!(if_ready::<u8>(Err(ReadError::NotReady.into())).unwrap(), None);
+        assert!(if_ready::<u8>(Err(anyhow::anyhow!("a row is corrupt"))).is_err());
     }
 }
