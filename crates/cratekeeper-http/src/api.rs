@@ -10,7 +10,6 @@ pub(crate) mod bundle;
 pub mod cluster;
 pub(crate) mod crate_history;
 pub mod dismissals;
-pub mod event_json;
 pub mod events;
 pub(crate) mod import;
 pub mod mirror_usage;

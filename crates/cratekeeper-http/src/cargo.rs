@@ -5,7 +5,6 @@ pub mod dependencies;
 pub mod documentation;
 pub mod download;
 pub(crate) mod downloads;
-pub(crate) mod facts;
 pub mod index;
 pub mod owners;
 pub(crate) mod past_index;

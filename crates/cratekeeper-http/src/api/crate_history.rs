@@ -4,13 +4,12 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use cratekeeper_api::{CrateEvent, CrateHistory};
+use cratekeeper_api::{CrateEvent, CrateHistory, ToApi};
 use cratekeeper_domain::{CrateName, RecordedEvent, StreamId};
 use cratekeeper_services::app::App;
 use http::Uri;
 
 use crate::api::actors::token_name;
-use crate::api::event_json::event_to_api;
 use crate::error::ApiError;
 use crate::request::caller::visibility_for;
 use crate::request::extractors::KnownReader;
@@ -54,7 +53,7 @@ pub(crate) async fn list(
     let next = history.last().map(|(earliest, _)| earliest.position);
     let events = history
         .into_iter()
-        .map(|(recorded, token_name)| CrateEvent { event: event_to_api(&recorded), token_name });
+        .map(|(recorded, token_name)| CrateEvent { event: recorded.to_api(), token_name });
     Ok(Json(CrateHistory { events: events.collect(), next: next.filter(|position| *position > 1) }))
 }
 

@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::{Extension, State};
 use axum::response::sse::{self, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
-use cratekeeper_api::EventList;
+use cratekeeper_api::{EventList, ToApi};
 use cratekeeper_domain::Scope;
 use cratekeeper_services::app::App;
 use cratekeeper_wire::EventKind;
@@ -18,7 +18,6 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::event_json::event_to_api;
 use crate::error::ApiError;
 use crate::limits::{EVENT_STREAM_BATCH, EVENT_STREAM_RECHECK, EVENT_STREAMS_MAX};
 use crate::request::caller::Caller;
@@ -91,7 +90,7 @@ pub async fn events(
 fn page(app: &App, after: u64, limit: usize) -> Result<Json<EventList>, ApiError> {
     let events = app.cluster.events(after, limit)?;
     let next = events.last().map_or(after, |last| last.sequence);
-    let events = events.iter().map(event_to_api).collect();
+    let events = events.iter().map(ToApi::to_api).collect();
     Ok(Json(EventList { events, next }))
 }
 
@@ -169,7 +168,7 @@ impl Following {
                 sse::Event::default()
                     .id(recorded.sequence.to_string())
                     .event(EventKind::of(&recorded.event).name())
-                    .json_data(event_to_api(recorded))
+                    .json_data(recorded.to_api())
             })
             .collect::<Result<_, _>>()
             .inspect_err(|error| tracing::error!(%error, "an event stream broke off"))

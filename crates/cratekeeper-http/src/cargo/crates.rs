@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use cratekeeper_api::{self as api, CratesIoCrate, ListedVersion, VersionList};
+use cratekeeper_api::{self as api, CratesIoCrate, ListedVersion, ToApi, VersionList};
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{CrateSummary, VersionSummary};
 use cratekeeper_domain::{CrateName, Version, VersionFacts, Visibility};
@@ -13,7 +13,6 @@ use cratekeeper_downloads::PackageDownloads;
 use cratekeeper_services::app::App;
 
 use crate::cargo::documentation::first_page;
-use crate::cargo::facts::facts_to_api;
 use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::extractors::KnownReader;
@@ -118,7 +117,7 @@ pub async fn version(
         let downloads = app.downloads.of(&krate.name.id());
         Ok(api::Version {
             listed: list_version(app, &facts.name, id, &version, &downloads),
-            facts: facts_to_api(&facts),
+            facts: facts.to_api(),
         })
     });
     Ok(Json(found.await?))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use cratekeeper_api::{
-    Dependencies, DependentVersion, PageMeta, ReverseDependencies, ReverseDependency,
+    Dependencies, DependentVersion, PageMeta, ReverseDependencies, ReverseDependency, ToApi,
 };
 use cratekeeper_cluster::{Dependent, VersionSummary};
 use cratekeeper_domain::{CanonicalName, CrateName, Dependency, VersionFacts, Visibility};
@@ -13,7 +13,6 @@ use cratekeeper_services::app::App;
 use http::Uri;
 
 use crate::cargo::crates::version_to_api;
-use crate::cargo::facts::dependency_to_api;
 use crate::error::ApiError;
 use crate::request::caller::visibility_for;
 use crate::request::extractors::KnownReader;
@@ -39,7 +38,7 @@ pub async fn list(
     Path(VersionPath { name, version }): Path<VersionPath>,
 ) -> Result<Json<Dependencies>, ApiError> {
     let (_, facts) = published(&app, &visibility_for(&app, caller.as_ref()), &name, &version)?;
-    let dependencies = facts.dependencies.iter().map(dependency_to_api);
+    let dependencies = facts.dependencies.iter().map(ToApi::to_api);
     Ok(Json(Dependencies { dependencies: dependencies.collect() }))
 }
 
@@ -88,10 +87,9 @@ fn dependents(
     };
     for (id, dependent) in (1..).zip(&all).skip(skip).take(limit) {
         if let Some((newest, _, dependency)) = use_by(app, dependent, krate)? {
-            found.dependencies.push(ReverseDependency {
-                version_id: id,
-                dependency: dependency_to_api(&dependency),
-            });
+            found
+                .dependencies
+                .push(ReverseDependency { version_id: id, dependency: dependency.to_api() });
             found
                 .versions
                 .push(DependentVersion { id, version: version_to_api(&dependent.name, &newest) });

@@ -6,14 +6,13 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use cratekeeper_api::{PackageEvent, PackageHistory};
+use cratekeeper_api::{PackageEvent, PackageHistory, ToApi};
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{Event, Format, ImageEvent, PackageId, RecordedEvent, StreamId, Tag};
 use cratekeeper_services::app::App;
 use http::Uri;
 
 use crate::api::actors::{job, token_name};
-use crate::api::event_json::{event_to_api, job_to_api};
 use crate::api::package::PackageParameter;
 use crate::error::ApiError;
 use crate::limits::HISTORY_READ_MAX;
@@ -86,8 +85,8 @@ fn to_api(
     }
     Ok(PackageEvent {
         token_name: token_name(app, actor)?,
-        event: event_to_api(&recorded),
-        job: job.as_ref().map(job_to_api),
+        event: recorded.to_api(),
+        job: job.as_ref().map(ToApi::to_api),
     })
 }
 

@@ -8,9 +8,8 @@ use cratekeeper_api::{self as api, Acknowledgment, Removal, VersionSettings};
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, NewestVersion, ReadError};
 use cratekeeper_domain::{
-    Command, CrateCommand, CrateName, FileOrigin, Format, Mark, Package, PackageChange,
-    PackageFile, PackageId, PackageVersion, PublishedFile, Retirement, Scope, Version, VersionMark,
-    Visibility,
+    Command, CrateCommand, CrateName, Format, Mark, Package, PackageChange, PackageId,
+    PackageVersion, PublishedFile, Retirement, Scope, Version, VersionMark, Visibility,
 };
 use cratekeeper_downloads::{Count, PackageDownloads};
 use cratekeeper_formats::maven::completion::is_completion;
@@ -241,19 +240,6 @@ pub fn first_file(version: &PackageVersion) -> Option<&PublishedFile> {
     files.min_by_key(|file| (file.published_at_ms, file.sequence))
 }
 
-pub(crate) fn file_to_api(file: &PackageFile, origin: Option<&FileOrigin>) -> api::PackageFile {
-    api::PackageFile {
-        name: file.name.clone(),
-        checksum: file.checksum.to_string(),
-        bytes: file.bytes,
-        imported: origin.map(|it| api::FileOrigin {
-            published_at: Some(rfc3339(it.published_at_ms)),
-            published_by: Some(it.published_by.clone()).filter(|name| !name.is_empty()),
-            used_on: it.used_on(),
-        }),
-    }
-}
-
 fn version_to_api(
     version: &str,
     known: &PackageVersion,
@@ -268,7 +254,8 @@ fn version_to_api(
     }
     let all = known.files.values();
     let uploaded = all.filter(|it| !is_completion(&it.file.name));
-    let files = uploaded.map(|it| file_to_api(&it.file, it.imported.as_ref().map(|it| &it.origin)));
+    let files = uploaded
+        .map(|it| api::PackageFile::new(&it.file, it.imported.as_ref().map(|it| &it.origin)));
     let imports = known.files.values().filter_map(|it| it.imported.as_deref());
     let used_there = imports.clone().filter_map(|it| it.origin.used_on()).max();
     let used_here = downloads.used_on.get(version).map(ToString::to_string);
