@@ -1,5 +1,6 @@
 //! Accounts of people and machines.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -32,16 +33,16 @@ pub struct Account {
     pub teams: Vec<String>,
     /// True if the account is disabled. It cannot do anything, but remains the author of its past changes.
     pub disabled: bool,
-    #[schema(format = DateTime)]
-    pub created_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub created_at: Timestamp,
     /// Identity of the person who can sign in, as the sign-in page shows it. Null if the account only has tokens.
     pub identity: Option<String>,
     /// Time of the last sign-in. Can be up to a day too early.
-    #[schema(format = DateTime)]
-    pub signed_in_at: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub signed_in_at: Option<Timestamp>,
     /// The tokens are suspended from then on, until the next sign-in. Null if they are never suspended, as those of pipelines.
-    #[schema(format = DateTime)]
-    pub tokens_sleep_at: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub tokens_sleep_at: Option<Timestamp>,
     /// Crates without another owner who can act. Only in the answer after disabling the account.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Vec<String>, required = false)]

@@ -1,6 +1,7 @@
 //! Audits: the known vulnerabilities of a release or a file, and what was not checked. Answers contain their sentences, so all clients use the
 //! same words.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -144,10 +145,10 @@ pub struct Dismissal {
     pub packages: String,
     pub reason: String,
     pub author: String,
-    #[schema(format = DateTime)]
-    pub created_at: String,
-    #[schema(format = DateTime)]
-    pub until: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub created_at: Timestamp,
+    #[schema(value_type = String, format = DateTime)]
+    pub until: Timestamp,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

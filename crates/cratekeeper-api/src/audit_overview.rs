@@ -1,5 +1,6 @@
 //! The findings of all releases in use, by package.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -18,8 +19,8 @@ pub struct AuditOverview {
     /// Sentences about what makes the entire answer incomplete. If there is one, the answer is not a clean result.
     pub gaps: Vec<String>,
     /// Later releases and downloads are not included yet.
-    #[schema(format = DateTime)]
-    pub as_of: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub as_of: Timestamp,
 }
 
 /// Numbers of releases. An image for several platforms is one release.

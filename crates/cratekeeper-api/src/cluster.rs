@@ -1,5 +1,6 @@
 //! State of the cluster, and changes of its members.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -53,8 +54,8 @@ pub struct LastBackup {
     /// Directory, or `s3://bucket/prefix`.
     pub location: String,
     /// End of the last successful backup, or null if there is none or if it is unknown.
-    #[schema(format = DateTime)]
-    pub finished_at: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub finished_at: Option<Timestamp>,
     /// Sequence number of the newest event in the backup.
     pub sequence: Option<u64>,
     /// Why the last backup is unknown, or null.
@@ -87,8 +88,8 @@ pub struct Member {
     /// Free space on the disk of the member's data directory, or null if unknown.
     pub free_disk_bytes: Option<u64>,
     /// Expiry time of the member's certificate for clients or for other nodes, whichever is first. Null without TLS, or if unknown.
-    #[schema(format = DateTime)]
-    pub certificate_expires_at: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub certificate_expires_at: Option<Timestamp>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

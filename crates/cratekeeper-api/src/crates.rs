@@ -1,5 +1,6 @@
 //! Crates and their settings, and the search.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -16,10 +17,10 @@ pub struct Crate {
     pub max_version: Option<String>,
     /// Owners: logins, and teams such as `team:platform`.
     pub owners: Vec<String>,
-    #[schema(format = DateTime)]
-    pub created_at: String,
-    #[schema(format = DateTime)]
-    pub updated_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub created_at: Timestamp,
+    #[schema(value_type = String, format = DateTime)]
+    pub updated_at: Timestamp,
     /// Versions in the order of publication.
     pub versions: Vec<ListedVersion>,
     /// The crate in the format of crates.io.
@@ -59,10 +60,10 @@ pub struct CratesIoCrate {
     pub yanked: bool,
     /// True if only pipelines can publish the crate.
     pub trustpub_only: bool,
-    #[schema(format = DateTime)]
-    pub created_at: String,
-    #[schema(format = DateTime)]
-    pub updated_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub created_at: Timestamp,
+    #[schema(value_type = String, format = DateTime)]
+    pub updated_at: Timestamp,
 }
 
 /// Matching crates, in the requested order.

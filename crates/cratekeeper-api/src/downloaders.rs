@@ -1,5 +1,6 @@
 //! Which projects and people have a version.
 
+use cratekeeper_domain::{Day, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -8,8 +9,8 @@ use utoipa::ToSchema;
 pub struct VersionUsers {
     pub users: Vec<VersionUser>,
     /// Earlier downloads are unknown. Null if nothing is recorded yet.
-    #[schema(format = DateTime)]
-    pub recorded_since: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub recorded_since: Option<Timestamp>,
     /// What is missing since then. Others may have had the version on these days.
     pub gaps: Vec<RecordGap>,
 }
@@ -22,10 +23,10 @@ pub struct VersionUser {
     pub kind: String,
     /// A login, or the issuer and source of a job. Unusual characters are encoded as in URLs.
     pub name: Option<String>,
-    #[schema(format = Date)]
-    pub first_day: String,
-    #[schema(format = Date)]
-    pub last_day: String,
+    #[schema(value_type = String, format = Date)]
+    pub first_day: Day,
+    #[schema(value_type = String, format = Date)]
+    pub last_day: Day,
     /// False if only an audit has named the version, for example because the client had it in its cache.
     pub downloaded: bool,
 }
@@ -34,8 +35,8 @@ pub struct VersionUser {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(example = json!({"day": "2026-11-20", "lacks": "node", "node": 3}))]
 pub struct RecordGap {
-    #[schema(format = Date)]
-    pub day: String,
+    #[schema(value_type = String, format = Date)]
+    pub day: Day,
     /// `record`: everything. `downloads` or `audits`: some of them. `node`: what one node has served. `part_of_node`: the same for a part of the day.
     pub lacks: String,
     /// ID of that node. It may have been down.

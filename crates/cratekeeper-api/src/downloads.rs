@@ -1,5 +1,6 @@
 //! Downloads of crates. Their fields are named as on crates.io.
 
+use cratekeeper_domain::Day;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -17,8 +18,8 @@ pub struct OtherDownloads {
     pub extra_downloads: Vec<ExtraDownloads>,
     /// From this day on, all records of downloads exist. On earlier days, there may have been more downloads than these numbers show. Null if even
     /// those of today may be incomplete.
-    #[schema(format = Date)]
-    pub complete_since: Option<String>,
+    #[schema(value_type = Option<String>, format = Date)]
+    pub complete_since: Option<Day>,
 }
 
 /// Downloads of a version in the last 90 days, oldest first. Days without downloads are missing.
@@ -34,8 +35,8 @@ pub struct VersionDownloads {
     /// `id` of the version.
     pub version: usize,
     pub num: String,
-    #[schema(format = Date)]
-    pub date: String,
+    #[schema(value_type = String, format = Date)]
+    pub date: Day,
     pub downloads: u64,
     /// Those of pipelines.
     pub pipeline_downloads: u64,
@@ -45,8 +46,8 @@ pub struct VersionDownloads {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(example = json!({"date": "2026-11-20", "downloads": 12, "pipeline_downloads": 3}))]
 pub struct ExtraDownloads {
-    #[schema(format = Date)]
-    pub date: String,
+    #[schema(value_type = String, format = Date)]
+    pub date: Day,
     pub downloads: u64,
     /// Those of pipelines.
     pub pipeline_downloads: u64,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cratekeeper_domain::{Day, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -26,8 +27,8 @@ pub struct PackageSummary {
     /// Description of that version. Null for images.
     #[serde(default)]
     pub description: Option<String>,
-    #[schema(format = DateTime)]
-    pub created_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub created_at: Timestamp,
 }
 
 /// A package. An image has manifests, which tags name. All other packages have versions.
@@ -39,8 +40,8 @@ pub struct Package {
     pub owners: Vec<String>,
     /// True if only pipelines can publish the package.
     pub trustpub_only: bool,
-    #[schema(format = DateTime)]
-    pub created_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub created_at: Timestamp,
     /// Grows with each change of a file package. Null for crates and images.
     #[serde(default)]
     pub position: Option<u64>,
@@ -77,20 +78,20 @@ pub struct PackageVersion {
     pub message: String,
     /// Account that published the first file. Null if that was imported.
     pub published_by: Option<String>,
-    #[schema(format = DateTime)]
-    pub published_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub published_at: Timestamp,
     /// When the version got its last file, such as the newest build of a Maven snapshot.
     #[serde(default)]
-    #[schema(format = DateTime)]
-    pub updated_at: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub updated_at: Option<Timestamp>,
     /// When the version last got a file from another registry. `published_at` and `updated_at` are then the times there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false, format = DateTime)]
-    pub imported_at: Option<String>,
+    pub imported_at: Option<Timestamp>,
     /// When it was last restored after a retention rule had marked or hidden it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false, format = DateTime)]
-    pub restored_at: Option<String>,
+    pub restored_at: Option<Timestamp>,
     /// Of a Maven snapshot, only those of the newest builds.
     pub files: Vec<PackageFile>,
     /// Downloads of all files in the last 90 days.
@@ -100,8 +101,8 @@ pub struct PackageVersion {
     /// Day of the last download in the last 90 days. For a Go module, that of its `go.mod` counts, too. For an imported version, so does the
     /// last one in the other registry.
     #[serde(default)]
-    #[schema(format = Date)]
-    pub downloaded_on: Option<String>,
+    #[schema(value_type = Option<String>, format = Date)]
+    pub downloaded_on: Option<Day>,
     /// Only if a retention rule of release 0.5.0 has hidden the version, and owners can restore it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = RuleRemoval, required = false)]
@@ -115,8 +116,8 @@ pub struct ScheduledDeletion {
     /// A version, or the digest of a manifest.
     pub release: String,
     pub rule: String,
-    #[schema(format = Date)]
-    pub delete_on: String,
+    #[schema(value_type = String, format = Date)]
+    pub delete_on: Day,
 }
 
 /// A removal by a retention rule.
@@ -125,11 +126,11 @@ pub struct ScheduledDeletion {
 pub struct RuleRemoval {
     /// Name of the rule.
     pub rule: String,
-    #[schema(format = DateTime)]
-    pub removed_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub removed_at: Timestamp,
     /// Owners can undo the removal at least until this time.
-    #[schema(format = DateTime)]
-    pub restorable_until: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub restorable_until: Timestamp,
 }
 
 /// A manifest that a retention rule has removed.
@@ -154,8 +155,8 @@ pub struct Keep {
     pub release: String,
     pub reason: String,
     pub kept_by: Option<String>,
-    #[schema(format = DateTime)]
-    pub kept_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub kept_at: Timestamp,
 }
 
 /// Whether clients can choose a version.
@@ -194,19 +195,19 @@ pub struct Manifest {
     pub referrers: Vec<String>,
     /// Account that pushed the manifest first.
     pub pushed_by: Option<String>,
-    #[schema(format = DateTime)]
-    pub pushed_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub pushed_at: Timestamp,
     /// When it was last restored after a retention rule had marked or hidden it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false, format = DateTime)]
-    pub restored_at: Option<String>,
+    pub restored_at: Option<Timestamp>,
     /// Pulls of this manifest in the last 90 days.
     pub downloads: u64,
     /// Those of pipelines.
     pub pipeline_downloads: u64,
     /// Day of the last pull in the last 90 days.
-    #[schema(format = Date)]
-    pub downloaded_on: Option<String>,
+    #[schema(value_type = Option<String>, format = Date)]
+    pub downloaded_on: Option<Day>,
 }
 
 /// A tag of an image.
@@ -215,20 +216,20 @@ pub struct ImageTag {
     pub name: String,
     /// Account that set the tag.
     pub set_by: Option<String>,
-    #[schema(format = DateTime)]
-    pub set_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub set_at: Timestamp,
 }
 
 /// Downloads of a package in the last 90 days. Days begin at midnight UTC.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(example = json!({"today": "2026-11-21", "complete_since": "2026-10-01", "days": [{"day": "2026-11-20", "downloads": 12, "pipeline_downloads": 3}]}))]
 pub struct Downloads {
-    #[schema(format = Date)]
-    pub today: String,
+    #[schema(value_type = String, format = Date)]
+    pub today: Day,
     /// From this day on, all records of downloads exist. On earlier days, there may have been more downloads than these numbers show. Null if even
     /// those of today may be incomplete.
-    #[schema(format = Date)]
-    pub complete_since: Option<String>,
+    #[schema(value_type = Option<String>, format = Date)]
+    pub complete_since: Option<Day>,
     /// Days with downloads, oldest first.
     pub days: Vec<DownloadsOfDay>,
 }
@@ -238,8 +239,8 @@ pub struct Downloads {
 #[schema(example = json!({"asked_at": "2026-11-21T12:00:00Z", "versions": {"1.0.0": "2026-11-21"}, "missing_nodes": []}))]
 pub struct LastDownloads {
     /// Downloads up to this time are included, except those of `missing_nodes`.
-    #[schema(format = DateTime)]
-    pub asked_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub asked_at: Timestamp,
     /// Day of the last download for each version that was downloaded today or yesterday. An image has digests of manifests instead of versions.
     pub versions: BTreeMap<String, String>,
     pub missing_nodes: Vec<MissingNode>,
@@ -253,14 +254,14 @@ pub struct MissingNode {
     /// True if its release is older than 0.4.0. It then shares its downloads only once a minute.
     pub has_older_release: bool,
     /// Its downloads up to this time are included anyway. Null if there is no such time.
-    #[schema(format = DateTime)]
-    pub known_until: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub known_until: Option<Timestamp>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DownloadsOfDay {
-    #[schema(format = Date)]
-    pub day: String,
+    #[schema(value_type = String, format = Date)]
+    pub day: Day,
     pub downloads: u64,
     /// Those of pipelines.
     pub pipeline_downloads: u64,

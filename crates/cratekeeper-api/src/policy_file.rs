@@ -1,10 +1,10 @@
 //! The policy as people read and write it: in `policy.toml`, in the API, and in the history.
 
-use cratekeeper_base::timestamp::{parse_rfc3339, rfc3339};
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AdvisoryPattern, Condition, Effect, Format, Pattern, Policy, PythonRange, PythonVersion,
-    Rejection, RejectionKind, Requirement, Rule, Severity, UpstreamName, VersionRange,
+    AdvisoryPattern, Condition, Day, Effect, Format, Pattern, Policy, PythonRange, PythonVersion,
+    Rejection, RejectionKind, Requirement, Rule, Severity, Timestamp, UpstreamName, VersionRange,
+    parse_rfc3339,
 };
 
 use crate::{self as api, Conditions};
@@ -44,7 +44,7 @@ pub fn rule_to_api(rule: &Rule) -> api::Rule {
         overrides: rule.overrides.clone(),
         watch: rule.watch,
         reason: rule.reason.clone(),
-        until: rule.until_ms.map(rfc3339),
+        until: rule.until_ms.map(|end| Timestamp(end).to_string()),
     }
 }
 
@@ -248,8 +248,8 @@ pub fn parse_age(text: &str) -> Result<u64, Rejection> {
 }
 
 fn parse_end(text: &str) -> Result<u64, Rejection> {
-    if let Some(start_of_day) = parse_rfc3339(&format!("{text}T00:00:00Z")) {
-        return Ok(start_of_day + DAY_MS);
+    if let Ok(day) = text.parse::<Day>() {
+        return Ok(day.plus(1).start().ms());
     }
     parse_rfc3339(text).ok_or_else(|| {
         invalid(format!("invalid end {text:?}: expected `2027-03-01` or `2027-03-01T12:00:00Z`"))

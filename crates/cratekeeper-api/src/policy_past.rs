@@ -1,5 +1,6 @@
 //! What new rules would have done in the past.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -7,8 +8,8 @@ use utoipa::ToSchema;
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Past {
     /// Beginning of the period: the requested time, or the first download from a mirror if that was later.
-    #[schema(format = DateTime)]
-    pub since: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub since: Timestamp,
     /// Number of versions that were first downloaded in the period, without attacks and those in `left_out`.
     pub updates: usize,
     /// Number of versions that were first downloaded in the period, and are malware or removed now.
@@ -66,18 +67,18 @@ pub struct PastAttack {
     pub outcome: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, format = DateTime, required = false)]
-    pub published_at: Option<String>,
-    #[schema(format = DateTime)]
-    pub first_used_at: String,
+    pub published_at: Option<Timestamp>,
+    #[schema(value_type = String, format = DateTime)]
+    pub first_used_at: Timestamp,
     /// Up to 5 projects that downloaded the version on that day. Only the last 90 days are known.
     pub first_used_by: Vec<String>,
     /// When the registry learned that the version is malware or removed.
-    #[schema(format = DateTime)]
-    pub known_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub known_at: Timestamp,
     /// End of the delay, if the outcome is `delayed`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, format = DateTime, required = false)]
-    pub allowed_at: Option<String>,
+    pub allowed_at: Option<Timestamp>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

@@ -1,5 +1,6 @@
 //! Known problems of the crates in this registry.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -11,8 +12,8 @@ pub struct FaultyCrateList {
     /// Value of `after` for the next page, or null on the last page.
     pub next: Option<String>,
     /// Time of the newest advisory. Null if this registry does not know which crates are vulnerable.
-    #[schema(format = DateTime)]
-    pub advisories_changed_at: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub advisories_changed_at: Option<Timestamp>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

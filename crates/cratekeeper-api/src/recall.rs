@@ -1,5 +1,6 @@
 //! Recall: who has a bad version, and which releases contain it. Answers contain their sentences, so all clients use the same words.
 
+use cratekeeper_domain::{Day, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -30,11 +31,11 @@ pub struct Recall {
     /// One sentence about the result. It never claims that no one is affected.
     pub summary: String,
     /// The earliest one of all `versions`.
-    #[schema(format = DateTime)]
-    pub first_download: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub first_download: Option<Timestamp>,
     /// The first day of the records that were read. Earlier downloads are unknown, unless the version is newer. Null if nothing is recorded.
-    #[schema(format = Date)]
-    pub recorded_since: Option<String>,
+    #[schema(value_type = Option<String>, format = Date)]
+    pub recorded_since: Option<Day>,
     /// Days since then whose record is missing or incomplete. `warnings` has the reasons.
     pub missing_days: Vec<String>,
     /// Projects that have one of the versions.
@@ -71,11 +72,11 @@ pub struct RecalledVersion {
     /// The rule of the policy that refuses it.
     pub rule: Option<String>,
     /// Null if no rule refuses it, or if the time is not known.
-    #[schema(format = DateTime)]
-    pub refused_since: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub refused_since: Option<Timestamp>,
     /// Null if there is none, or if only its day is known. For a crate, the download can be up to a minute earlier.
-    #[schema(format = DateTime)]
-    pub first_download: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub first_download: Option<Timestamp>,
     /// True if a download or an audit is known.
     pub used: bool,
     /// True if only lists of contents can show it: for an advisory, and for a package of an ecosystem without an upstream.
@@ -96,8 +97,8 @@ pub struct RecalledRelease {
     pub digest: Option<String>,
     /// All tags that name the image now.
     pub tags: Vec<String>,
-    #[schema(format = DateTime)]
-    pub published_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub published_at: Timestamp,
     /// In `releases`: `recalled` (the question names it), `listed` (a list of its contents does, or it depends on the malware), `same_day`, `earlier`, `built_on`, or `index` (it lists an affected image).
     ///
     /// In `unknown`: `other_version`, `before_download`, `other_issuer`, `no_downloads`, `no_project`, `missing_records`, `before_records`, `unnamed_downloads`,

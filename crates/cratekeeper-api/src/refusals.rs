@@ -1,5 +1,6 @@
 //! The public versions that the policy has refused, and to whom.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -29,10 +30,10 @@ pub struct Refusal {
     pub withheld: bool,
     /// Number of requests.
     pub count: u64,
-    #[schema(format = DateTime)]
-    pub first_at: String,
-    #[schema(format = DateTime)]
-    pub last_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub first_at: Timestamp,
+    #[schema(value_type = String, format = DateTime)]
+    pub last_at: Timestamp,
     /// Up to 20, the most recent first.
     pub clients: Vec<RefusedClient>,
     /// Number of further clients.

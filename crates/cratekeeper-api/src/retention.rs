@@ -1,7 +1,7 @@
 //! Retention rules, their last run, and what new ones would remove.
 
 use cratekeeper_domain::{
-    self as domain, Login, Pattern, Rejection, RejectionKind, VersionSelection,
+    self as domain, Day, Login, Pattern, Rejection, RejectionKind, Timestamp, VersionSelection,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -44,8 +44,8 @@ pub struct RetentionRule {
 pub struct Retention {
     pub rules: RetentionRules,
     /// `null` if no one has ever applied rules.
-    #[schema(format = DateTime)]
-    pub applied_at: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub applied_at: Option<Timestamp>,
     pub applied_by: Option<String>,
     pub last_run: Option<RetentionRun>,
     /// Sentences about why rules remove nothing at the moment.
@@ -55,8 +55,8 @@ pub struct Retention {
 /// What a daily run has done.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RetentionRun {
-    #[schema(format = DateTime)]
-    pub completed_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub completed_at: Timestamp,
     /// Number of releases that rules have deleted.
     pub removed: u64,
     /// Space that their deletion frees.
@@ -116,8 +116,8 @@ pub struct PlannedRemovals {
     /// Space that is really freed: without layers that other manifests still name.
     pub freed_bytes: u64,
     /// Day of the first deletion.
-    #[schema(format = Date)]
-    pub first_on: Option<String>,
+    #[schema(value_type = Option<String>, format = Date)]
+    pub first_on: Option<Day>,
 }
 
 /// A version or a manifest, and what would happen to it.
@@ -128,11 +128,11 @@ pub struct PlannedRelease {
     pub release: String,
     pub tags: Vec<String>,
     /// Last day on which it was published, downloaded or restored.
-    #[schema(format = Date)]
-    pub used_on: String,
+    #[schema(value_type = String, format = Date)]
+    pub used_on: Day,
     /// Day of its deletion. `null` if it stays.
-    #[schema(format = Date)]
-    pub goes_on: Option<String>,
+    #[schema(value_type = Option<String>, format = Date)]
+    pub goes_on: Option<Day>,
     /// The rule that removes it.
     pub rule: Option<String>,
     /// Why it stays.
@@ -198,7 +198,7 @@ impl From<&domain::RetentionRules> for RetentionRules {
 impl RetentionRun {
     pub fn new(summary: &domain::RunSummary, completed_at_ms: u64) -> RetentionRun {
         RetentionRun {
-            completed_at: cratekeeper_base::timestamp::rfc3339(completed_at_ms),
+            completed_at: Timestamp(completed_at_ms),
             removed: summary.retired(),
             bytes: summary.retired_bytes(),
             restored: summary.restored,

@@ -1,5 +1,6 @@
 //! The answer to an upload of a list of contents.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -33,7 +34,8 @@ pub struct ReplacedSbom {
     /// Number of its packages.
     pub packages: u32,
     /// Time of its upload, in RFC 3339.
-    pub stored_at: String,
+    #[schema(value_type = String)]
+    pub stored_at: Timestamp,
     /// Account that has uploaded it.
     pub stored_by: Option<String>,
 }

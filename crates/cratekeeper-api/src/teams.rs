@@ -1,5 +1,6 @@
 //! Teams, which own crates together.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -20,8 +21,8 @@ pub struct Team {
     pub groups: Vec<String>,
     /// Logins that an administrator has added, without the members of the groups.
     pub members: Vec<String>,
-    #[schema(format = DateTime)]
-    pub created_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub created_at: Timestamp,
     /// Maximum size of the team's packages. Null if it has no quota.
     pub quota_bytes: Option<u64>,
 }

@@ -1,5 +1,6 @@
 //! Tokens of accounts, and those that jobs get for an identity token.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -23,10 +24,10 @@ pub struct Token {
     /// What the token can change: names of crates, IDs of other packages, or prefixes that end in `*`. Empty: all crates. With the scope
     /// `read-matching`, the token can also read only these.
     pub crates: Vec<String>,
-    #[schema(format = DateTime)]
-    pub created_at: String,
-    #[schema(format = DateTime)]
-    pub expires_at: Option<String>,
+    #[schema(value_type = String, format = DateTime)]
+    pub created_at: Timestamp,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub expires_at: Option<Timestamp>,
     pub revoked: bool,
 }
 
@@ -77,6 +78,6 @@ pub struct IdentityToken {
 pub struct ExchangedToken {
     /// The secret token. It is not stored and never shown again.
     pub token: String,
-    #[schema(format = DateTime)]
-    pub expires_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub expires_at: Timestamp,
 }

@@ -1,13 +1,14 @@
 //! Whether a mirror works, what it has cached, and how much it is used.
 
+use cratekeeper_domain::{Day, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 /// A failed request for a package or for advisories. It contains no password and no token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UpstreamFailure {
-    #[schema(format = DateTime)]
-    pub time: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub time: Timestamp,
     /// The package or file that was requested. Null for advisories, and if your token has neither the scope `policy` nor `admin`.
     pub subject: Option<String>,
     /// What went wrong. Without one of these scopes, it names no host and no file.
@@ -26,8 +27,8 @@ pub struct AdvisoryStatus {
     /// True if rules can use advisories. While a node has a source but no advisories, builds get no packages from this upstream.
     pub available: bool,
     /// When the source was last read. Null if that is unknown.
-    #[schema(format = DateTime)]
-    pub read_at: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub read_at: Option<Timestamp>,
     /// Why the last attempt to read the source failed. Null after a success.
     pub failure: Option<UpstreamFailure>,
 }
@@ -77,8 +78,8 @@ pub struct CachedPackage {
     /// Number of its stored files.
     pub files: usize,
     /// Day of its last download, in UTC. After 90 days without one, it is the last day on which a file was used for the first time.
-    #[schema(format = Date)]
-    pub last_used: String,
+    #[schema(value_type = String, format = Date)]
+    pub last_used: Day,
 }
 
 /// Downloads of files from mirrors. Each layer of an image is a file.
@@ -102,8 +103,8 @@ impl MirrorDownloads {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MirrorDownloadsOfDay {
-    #[schema(format = Date)]
-    pub date: String,
+    #[schema(value_type = String, format = Date)]
+    pub date: Day,
     pub downloads: u64,
     /// Those that needed no upstream.
     pub from_cache: u64,

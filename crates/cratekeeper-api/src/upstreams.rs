@@ -1,5 +1,6 @@
 //! Mirrored registries, and their versions.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -37,8 +38,8 @@ pub struct Upstream {
     /// True if the mirror sends no requests, because its crates are imported.
     pub offline: bool,
     /// Time of the last usable answer since the start of the node.
-    #[schema(format = DateTime)]
-    pub last_contact: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub last_contact: Option<Timestamp>,
     /// Number of requests without a usable answer since then.
     pub failures: u32,
     /// Time for which the node sends no requests, because the upstream is down or asked for a pause.
@@ -75,8 +76,8 @@ pub struct MirroredVersion {
     /// True if the mirrored registry has yanked the version.
     pub yanked: bool,
     /// Null if it is unknown. Rules then treat the version as old.
-    #[schema(format = DateTime)]
-    pub published_at: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub published_at: Option<Timestamp>,
     /// License in the manifest. Empty if it names none, and null before the first download.
     pub license: Option<String>,
     /// `free`, `hidden` (only builds with a lock file can use it) or `denied` (no one can download it).
@@ -84,8 +85,8 @@ pub struct MirroredVersion {
     /// Name of the rule that hides or denies the version. `private_names` if the crate is private here.
     pub rule: Option<String>,
     /// Time at which this rule stops matching.
-    #[schema(format = DateTime)]
-    pub until: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub until: Option<Timestamp>,
     /// Names of the rules that hide or deny the version, and that no `allow` rule overrides. An exception must name all of them.
     #[serde(default)]
     #[schema(required = true)]
@@ -125,8 +126,8 @@ pub struct MirroredFile {
     /// Name of the rule that hides or denies it.
     pub rule: Option<String>,
     /// Time at which this rule stops matching.
-    #[schema(format = DateTime)]
-    pub until: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub until: Option<Timestamp>,
     /// Names of the rules that an exception must name.
     pub refused_by: Vec<String>,
 }
@@ -135,8 +136,8 @@ pub struct MirroredFile {
 pub struct FirstUse {
     /// Null for clients without a token. If your token has neither the scope `policy` nor `admin`, always null.
     pub login: Option<String>,
-    #[schema(format = DateTime)]
-    pub time: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub time: Timestamp,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

@@ -1,5 +1,6 @@
 //! Who uses the space in the store.
 
+use cratekeeper_domain::Day;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -53,8 +54,8 @@ pub struct UsageLine {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct UsageDay {
     /// In UTC.
-    #[schema(format = Date)]
-    pub date: String,
+    #[schema(value_type = String, format = Date)]
+    pub date: Day,
     /// At the end of that day.
     pub bytes: u64,
 }

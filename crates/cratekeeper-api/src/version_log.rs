@@ -1,5 +1,6 @@
 //! Proofs that versions are in the log of all published versions.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -54,8 +55,8 @@ pub struct ProvenEntry {
 /// Restore of a backup. It may have lost versions.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LogRestore {
-    #[schema(format = DateTime)]
-    pub time: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub time: Timestamp,
     /// Number of entries that the backup had.
     pub kept: u64,
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -39,8 +40,8 @@ pub struct VersionSummary {
     pub yanked: bool,
     /// True if an administrator removed the version. It cannot be downloaded.
     pub removed: bool,
-    #[schema(format = DateTime)]
-    pub published_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub published_at: Timestamp,
     /// Login of the publisher, or null if unknown.
     pub published_by: Option<String>,
     /// Name of the crate. This and the following fields are named as on crates.io.
@@ -49,8 +50,8 @@ pub struct VersionSummary {
     /// Same as `version`.
     pub num: String,
     /// Same as `published_at`.
-    #[schema(format = DateTime)]
-    pub created_at: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub created_at: Timestamp,
     /// Same as `tarball_bytes`.
     pub crate_size: u64,
     /// Path of the download.

@@ -1,5 +1,6 @@
 //! Webhooks: who gets events about packages, and how far they are.
 
+use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -26,8 +27,8 @@ pub struct Webhook {
     /// Number of later events for this receiver. The list counts up to 1000.
     pub waiting: usize,
     /// Null if the last request has succeeded.
-    #[schema(format = DateTime)]
-    pub failing_since: Option<String>,
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub failing_since: Option<Timestamp>,
     /// Why the last request has failed.
     pub problem: Option<String>,
     /// Null if the receiver lacks nothing.

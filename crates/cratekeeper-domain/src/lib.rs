@@ -28,6 +28,7 @@ mod test_registry;
 mod text_file;
 mod timestamp;
 mod withdrawal;
+pub mod words;
 
 pub use access::{
     Claims, Grant, GrantSource, Job, NameOwner, Namespace, Role, Scope, SignInRules, TokenHash,
@@ -114,5 +115,5 @@ pub use state::{
     ReplayedUpdate, ReplayedVersion, RuleCost, VersionOrigin,
 };
 pub use text_file::{decode_text, is_binary, is_hidden, tidy_pem};
-pub use timestamp::{day_of, parse_rfc3339, start_of_day, utc_date, utc_seconds};
+pub use timestamp::{Day, Timestamp, day_of, parse_rfc3339, start_of_day};
 pub use withdrawal::{WithdrawalId, validate_reason};

@@ -1,5 +1,8 @@
 //! Rejections: errors that the client can fix, with a message that explains how.
 
+/// Marks the conflict of a file that exists with other bytes. Older nodes cannot decode a new [`RejectionKind`], so these words must not change.
+const OTHER_CONTENT: &str = "exists with different content";
+
 /// Kind of mistake. Only the HTTP layer uses it, to choose the status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RejectionKind {
@@ -32,6 +35,48 @@ pub struct Rejection {
 impl Rejection {
     pub fn new(kind: RejectionKind, sentence: impl Into<String>) -> Rejection {
         Rejection { kind, sentence: sentence.into() }
+    }
+
+    pub fn invalid(sentence: impl Into<String>) -> Rejection {
+        Rejection::new(RejectionKind::Invalid, sentence)
+    }
+
+    pub fn too_large(sentence: impl Into<String>) -> Rejection {
+        Rejection::new(RejectionKind::TooLarge, sentence)
+    }
+
+    pub fn unauthenticated(sentence: impl Into<String>) -> Rejection {
+        Rejection::new(RejectionKind::Unauthenticated, sentence)
+    }
+
+    pub fn forbidden(sentence: impl Into<String>) -> Rejection {
+        Rejection::new(RejectionKind::Forbidden, sentence)
+    }
+
+    pub fn missing(sentence: impl Into<String>) -> Rejection {
+        Rejection::new(RejectionKind::Missing, sentence)
+    }
+
+    pub fn conflict(sentence: impl Into<String>) -> Rejection {
+        Rejection::new(RejectionKind::Conflict, sentence)
+    }
+
+    pub fn outdated(sentence: impl Into<String>) -> Rejection {
+        Rejection::new(RejectionKind::Outdated, sentence)
+    }
+
+    pub fn not_yet(sentence: impl Into<String>) -> Rejection {
+        Rejection::new(RejectionKind::NotYet, sentence)
+    }
+
+    /// Returns the conflict of a file that exists with other bytes. `ending` continues the sentence, and starts with its punctuation.
+    pub fn other_content(file_name: &str, ending: &str) -> Rejection {
+        Rejection::conflict(format!("{file_name} {OTHER_CONTENT}{ending}"))
+    }
+
+    /// Returns whether this comes from [`Rejection::other_content`], on this node or on the leader.
+    pub fn is_other_content(&self) -> bool {
+        self.kind == RejectionKind::Conflict && self.sentence.contains(OTHER_CONTENT)
     }
 }
 
@@ -67,4 +112,18 @@ pub fn shown(value: &str) -> String {
         shown.push('…');
     }
     shown
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn other_content_is_recognized_in_the_answer_of_an_older_leader() {
+        let older = Rejection::conflict("a.jar exists with different content; publish another");
+        assert_eq!(Rejection::other_content("a.jar", "; publish another"), older);
+        assert!(older.is_other_content());
+        assert!(!Rejection::conflict("the version was removed").is_other_content());
+        assert!(!Rejection::invalid(older.sentence).is_other_content());
+    }
 }

@@ -16,4 +16,4 @@ pub use candidates::{after_pauses, first_day_unused};
 pub use manifests::ManifestGraph;
 pub use outcome::{Fate, StayReason, Unit};
 pub use planner::{overrules, plan};
-pub use release::{ReleaseFacts, ReleaseTag, date};
+pub use release::{ReleaseFacts, ReleaseTag};

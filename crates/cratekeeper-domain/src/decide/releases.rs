@@ -19,7 +19,7 @@ use crate::name::{PackageId, StreamId};
 use crate::rejection::{Rejection, RejectionKind, invalid, shown};
 use crate::retention::{ScheduledDeletion, is_rule_name};
 use crate::state::{Package, Storage, View};
-use crate::timestamp::{day_of, start_of_day, utc_date};
+use crate::timestamp::{Day, day_of};
 use crate::withdrawal::validate_reason;
 
 /// The package that a command changes.
@@ -186,7 +186,7 @@ impl Target<'_> {
 
     fn must_have_reached(&self, delete_on: u32) -> Result<(), Rejection> {
         if day_of(self.now_ms) < delete_on {
-            let date = utc_date(start_of_day(delete_on));
+            let date = Day(delete_on);
             return conflict(format!("cannot delete these versions of {} before {date}", self.id));
         }
         Ok(())

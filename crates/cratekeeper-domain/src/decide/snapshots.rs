@@ -11,6 +11,7 @@ use crate::format::UNNAMED_BUILD;
 use crate::name::PackageId;
 use crate::package::{Mark, PackageFile};
 use crate::state::{PackageVersion, View};
+use crate::timestamp::Timestamp;
 
 /// After this pause, a file belongs to another deployment.
 const PAUSE_MS_MAX: u64 = 10 * 60 * 1000;
@@ -102,11 +103,7 @@ fn number(build: &str) -> Option<u64> {
 /// Formats a time like `20261222.101500`.
 fn time(time_ms: u64) -> String {
     let format = format_description!("[year][month][day].[hour][minute][second]");
-    let seconds = i64::try_from(time_ms / 1000).unwrap_or_default();
-    OffsetDateTime::from_unix_timestamp(seconds)
-        .ok()
-        .and_then(|time| time.format(format).ok())
-        .unwrap_or_default()
+    OffsetDateTime::from(Timestamp(time_ms)).format(format).unwrap_or_default()
 }
 
 #[cfg(test)]

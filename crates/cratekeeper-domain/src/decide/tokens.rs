@@ -12,7 +12,7 @@ use crate::limits::{CRATE_PATTERNS_MAX, TOKEN_NAME_CHARS_MAX, TOKENS_MAX, is_lin
 use crate::name::{Login, Pattern, TokenId};
 use crate::rejection::{Rejection, invalid};
 use crate::state::{Account, Token, View};
-use crate::timestamp::utc_seconds;
+use crate::timestamp::Timestamp;
 
 pub(super) fn issue(
     issue: &IssueToken,
@@ -139,7 +139,7 @@ fn refuse_more_than_held(
     match held.expires_at_ms {
         Some(end) if expires_at_ms.is_none_or(|new| new > end) => forbidden(format!(
             "your {source} expires at {}, so it cannot issue a token that expires later; choose an earlier expiry or ask an administrator",
-            utc_seconds(end),
+            Timestamp(end).whole_seconds(),
         )),
         _ => Ok(()),
     }
@@ -210,7 +210,7 @@ fn validate_expiry(expires_at_ms: Option<u64>, now_ms: u64) -> Result<(), Reject
     match expires_at_ms {
         Some(end) if end <= now_ms => invalid(format!(
             "the token would expire at {}, which is in the past; choose a later time or none",
-            utc_seconds(end),
+            Timestamp(end).whole_seconds(),
         )),
         _ => Ok(()),
     }

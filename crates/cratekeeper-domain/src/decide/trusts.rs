@@ -12,7 +12,7 @@ use crate::limits::TRUSTS_MAX;
 use crate::name::{Login, StreamId, TrustId};
 use crate::rejection::{Rejection, invalid};
 use crate::state::{Access, Account, TrustedJobs, View};
-use crate::timestamp::utc_seconds;
+use crate::timestamp::Timestamp;
 
 /// Also creates the account, unless it exists. `issuers` are those in the configuration: URL → name.
 pub(super) fn trust(
@@ -175,7 +175,7 @@ fn must_outlast_jobs(caller: &Caller<'_>) -> Result<(), Rejection> {
         Some(end) => forbidden(format!(
             "your {} expires at {}, so it cannot let jobs act as `{}` permanently; use one that does not expire, or ask an administrator",
             held.source,
-            utc_seconds(end),
+            Timestamp(end).whole_seconds(),
             caller.account.login,
         )),
     }

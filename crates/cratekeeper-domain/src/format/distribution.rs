@@ -7,6 +7,7 @@ use std::fmt;
 use time::OffsetDateTime;
 
 use super::Ecosystem;
+use crate::timestamp::Timestamp;
 
 /// A release of Debian, Ubuntu or Alpine. It displays as `Debian 12`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -57,8 +58,8 @@ impl Distribution {
             _ if major == 3 => (2026, 5 + 6 * (minor - 20)),
             _ => return major < 3,
         };
-        let now = OffsetDateTime::from_unix_timestamp_nanos(i128::from(now_ms) * 1_000_000);
-        now.is_ok_and(|it| 12 * year + month <= 12 * it.year() + i32::from(u8::from(it.month())))
+        let now = OffsetDateTime::from(Timestamp(now_ms));
+        12 * year + month <= 12 * now.year() + i32::from(u8::from(now.month()))
     }
 }
 

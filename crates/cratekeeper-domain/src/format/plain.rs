@@ -10,7 +10,7 @@ pub use path::{canonical_path, file_name};
 use super::names::is_plain;
 use crate::limits::VERSION_CHARS_MAX;
 use crate::rejection::{Rejection, invalid, shown};
-use crate::timestamp::{parse_rfc3339, utc_seconds};
+use crate::timestamp::{Timestamp, parse_rfc3339};
 
 /// Stands for the highest version in a URL.
 pub const LATEST: &str = "latest";
@@ -100,7 +100,10 @@ pub fn is_prerelease(version: &str) -> bool {
 /// Returns the version of an upstream's file with this `Last-Modified`, such as `20261230.080000`.
 pub fn version_of_date(modified_ms: Option<u64>) -> String {
     match modified_ms {
-        Some(time_ms) => utc_seconds(time_ms).replace(['-', ':', 'Z'], "").replace('T', "."),
+        Some(time_ms) => {
+            let time = Timestamp(time_ms).whole_seconds().to_string();
+            time.replace(['-', ':', 'Z'], "").replace('T', ".")
+        }
         None => UNDATED.to_owned(),
     }
 }

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::checksum::Checksum;
 use crate::krate::version_facts::{Dependency, DependencyKind, VersionFacts};
-use crate::timestamp::utc_seconds;
+use crate::timestamp::Timestamp;
 
 /// Has the fields of the public registry's index, in the same order. The only difference: features are never split into `features`
 /// and `features2`.
@@ -21,7 +21,7 @@ struct Line<'a> {
     links: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     rust_version: Option<&'a str>,
-    pubtime: String,
+    pubtime: Timestamp,
     #[serde(skip_serializing_if = "Option::is_none")]
     v: Option<u32>,
 }
@@ -92,7 +92,7 @@ pub fn render_index_line(
         yanked,
         links: facts.links.as_deref(),
         rust_version: facts.rust_version.as_deref(),
-        pubtime: utc_seconds(time_ms),
+        pubtime: Timestamp(time_ms).whole_seconds(),
         v: schema_version(facts),
     };
     let mut bytes = serde_json::to_vec(&line).expect("strings, numbers and lists always serialise");

@@ -1,9 +1,9 @@
 //! What another registry knew about a file that was imported from there.
 
-use crate::limits::OLD_PUBLISHER_CHARS_MAX;
+use crate::limits::{DAY_MS, OLD_PUBLISHER_CHARS_MAX};
 use crate::rejection::{Rejection, invalid, shown};
 use crate::text_file::is_hidden;
-use crate::timestamp::{parse_rfc3339, utc_seconds};
+use crate::timestamp::{Day, Timestamp, parse_rfc3339};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileOrigin {
@@ -42,8 +42,7 @@ impl FileOrigin {
 
     /// Returns the day of the last download, such as `2027-01-31`.
     pub fn used_on(&self) -> Option<String> {
-        let time = utc_seconds(self.used_on_ms?);
-        time.split_once('T').map(|(day, _)| day.to_owned())
+        Some(Timestamp(self.used_on_ms?).day().to_string())
     }
 
     /// Moves times in the future to the present. The clock of the other registry may be ahead.
@@ -56,12 +55,10 @@ impl FileOrigin {
     }
 }
 
-const DAY_MS: u64 = 24 * 60 * 60 * 1000;
-
 fn parse_day(text: &str) -> Result<u64, Rejection> {
-    match parse_rfc3339(&format!("{text}T00:00:00Z")) {
-        Some(time_ms) => Ok(time_ms),
-        None => invalid(format!(
+    match text.parse::<Day>() {
+        Ok(day) => Ok(day.start().ms()),
+        Err(_) => invalid(format!(
             "invalid day `{}` in `used_on`: expected a day such as `2027-01-31`",
             shown(text),
         )),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::name::{Login, PackageId};
 use crate::package::Mark;
-use crate::timestamp::{day_of, utc_date};
+use crate::timestamp::{Timestamp, day_of};
 
 /// The mark of a rule on a release, which stays listed and readable.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,7 +43,7 @@ pub struct Retirement {
 impl Retirement {
     /// Returns the message that the version has from now on. Rows contain it, so the text may never change.
     pub(crate) fn version_message(&self) -> String {
-        let (rule, date) = (&self.rule, utc_date(self.retired_at_ms));
+        let (rule, date) = (&self.rule, Timestamp(self.retired_at_ms).day());
         format!("removed by the retention rule `{rule}` on {date}")
     }
 
@@ -61,7 +61,7 @@ impl Retirement {
         format!(
             "{package} {release} was {}; until {}, an owner can run `cratekeeper package restore {package} {release}`",
             self.version_message(),
-            utc_date(self.restorable_until_ms),
+            Timestamp(self.restorable_until_ms).day(),
         )
     }
 

@@ -10,7 +10,7 @@ use crate::format::Format;
 use crate::limits::DAY_MS;
 use crate::name::{IdentityHash, Login, PackageId, Pattern, TokenId};
 use crate::rejection::{Rejection, RejectionKind};
-use crate::timestamp::utc_seconds;
+use crate::timestamp::Timestamp;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Account {
@@ -201,7 +201,7 @@ impl Account {
         match token.expires_at_ms {
             Some(end) if end <= now_ms => refuse(format!(
                 "the token `{id}` of `{login}` expired at {}; log in with another one",
-                utc_seconds(end),
+                Timestamp(end).whole_seconds(),
             )),
             _ if token.is_invitation() => refuse(
                 "this is an invitation, not a token; open its link in a browser to get a token"
@@ -284,7 +284,7 @@ impl Account {
             None => Ok(()),
             Some(end) => forbidden(format!(
                 "your {source} expires at {}, so it cannot link an identity, which is permanent; use one that does not expire, or ask an administrator",
-                utc_seconds(end),
+                Timestamp(end).whole_seconds(),
             )),
         }
     }

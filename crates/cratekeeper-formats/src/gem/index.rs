@@ -1,7 +1,7 @@
 //! The index of gems, in the compact form that Bundler and `gem` read.
 
 use cratekeeper_domain::format::gem::{is_prerelease, split};
-use cratekeeper_domain::{Mark, PublishedFile, utc_seconds};
+use cratekeeper_domain::{Mark, PublishedFile, Timestamp};
 use md5::{Digest, Md5};
 use serde_json::{Value, json};
 
@@ -26,7 +26,7 @@ pub fn info(gem: &PackageListing<'_>) -> Vec<u8> {
             }
         }
         // Bundler waits until a version has a certain age, if people want that. Older releases ignore the field.
-        text += &format!(",created_at:{}\n", utc_seconds(file.published_at_ms));
+        text += &format!(",created_at:{}\n", Timestamp(file.published_at_ms).whole_seconds());
     }
     text.into_bytes()
 }
@@ -53,7 +53,7 @@ pub(super) fn release(version: &str, facts: Facts, checksum: &str, time_ms: u64)
         "number": number,
         "platform": platform,
         "prerelease": is_prerelease(number),
-        "created_at": utc_seconds(time_ms),
+        "created_at": Timestamp(time_ms).whole_seconds(),
         "sha": checksum,
         "ruby_version": any(facts.ruby),
         "rubygems_version": any(facts.rubygems),

@@ -6,7 +6,7 @@ pub mod names;
 
 use std::collections::BTreeSet;
 
-use cratekeeper_domain::{Rejection, utc_seconds};
+use cratekeeper_domain::{Rejection, Timestamp};
 use serde_json::Value;
 
 use super::index::release;
@@ -86,7 +86,7 @@ pub fn render_specification(
 ) -> Option<Vec<u8>> {
     let found = inventory.offered(standings).find(|it| it.version == version)?;
     let facts = serde_json::to_vec(&Line::parse(&found.text)?.facts()).ok()?;
-    let time = utc_seconds(found.time_ms().unwrap_or(0));
+    let time = Timestamp(found.time_ms().unwrap_or(0)).whole_seconds().to_string();
     let described = super::specification(&PublishedGem {
         name,
         version,

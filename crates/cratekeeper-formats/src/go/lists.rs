@@ -1,11 +1,9 @@
 //! What clients ask about the versions of a module.
 
 use cratekeeper_domain::format::go::version::{compare, is_pseudo, parse};
-use cratekeeper_domain::{Mark, Package, PublishedFile};
+use cratekeeper_domain::{Mark, Package, PublishedFile, Timestamp};
 use semver::Version;
 use serde_json::json;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use super::Retractions;
 use super::commit::SHORT_ID;
@@ -85,9 +83,7 @@ fn commit_of(module: &PackageListing<'_>, version: &Version, text: &str) -> Opti
 pub fn info(package: &Package, version: &str) -> Option<Vec<u8>> {
     let files = &package.available(version)?.files;
     let published = files.values().map(|file| file.published_at_ms).min()?;
-    let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(published) * 1_000_000);
-    let time = time.ok()?.format(&Rfc3339).ok()?;
-    Some(json!({ "Version": version, "Time": time }).to_string().into_bytes())
+    Some(json!({ "Version": version, "Time": Timestamp(published) }).to_string().into_bytes())
 }
 
 /// Returns the hash of the archive of a version, as in `go.sum`.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cratekeeper_domain::{ContentDigest, ImageContents, ImageLayer, ManifestType};
+use cratekeeper_domain::{ContentDigest, ImageContents, ImageLayer, ManifestType, words};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -210,14 +210,12 @@ fn command(arguments: Option<&[String]>) -> String {
 }
 
 fn names(map: Option<BTreeMap<String, IgnoredAny>>) -> String {
-    let names = map.unwrap_or_default().into_keys();
-    names.collect::<Vec<_>>().join(", ")
+    words::listed(map.unwrap_or_default().into_keys())
 }
 
 fn charts(dependencies: Option<Vec<ChartDependency>>) -> String {
     let listed = dependencies.unwrap_or_default().into_iter();
-    let dependencies = listed.map(|it| format!("{} {}", it.name, it.version));
-    dependencies.collect::<Vec<_>>().join(", ")
+    words::listed(listed.map(|it| format!("{} {}", it.name, it.version)))
 }
 
 /// Names the command that created each layer. Other artifacts have files instead, often with names.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::{
-    Mark, MavenOrder, PackageId, PackageVersion, PublishedFile, UNNAMED_BUILD,
+    Mark, MavenOrder, PackageId, PackageVersion, PublishedFile, Timestamp, UNNAMED_BUILD,
 };
 use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
@@ -192,10 +192,7 @@ pub(super) fn is_complete(
 
 /// Formats a time in UTC.
 pub(super) fn formatted(time_ms: u64, format: &[BorrowedFormatItem<'_>]) -> String {
-    let seconds = i64::try_from(time_ms / 1000).unwrap_or(i64::MAX);
-    let time = OffsetDateTime::from_unix_timestamp(seconds).ok();
-    let time = time.and_then(|time| time.format(format).ok());
-    time.unwrap_or_default()
+    OffsetDateTime::from(Timestamp(time_ms)).format(format).unwrap_or_default()
 }
 
 #[cfg(test)]

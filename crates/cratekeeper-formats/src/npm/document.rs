@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use cratekeeper_domain::{Mark, Package, PackageVersion, PublishedFile, Version};
+use cratekeeper_domain::{Mark, Package, PackageVersion, PublishedFile, Timestamp, Version};
 use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
@@ -252,9 +252,7 @@ fn maintainers(package: &PackageListing<'_>) -> String {
 pub(crate) fn time(ms: u64) -> String {
     const FORMAT: &[BorrowedFormatItem<'_>] =
         format_description!("[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:3]Z");
-    let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(ms) * 1_000_000);
-    let text = time.ok().and_then(|time| time.format(FORMAT).ok());
-    text.unwrap_or_default()
+    OffsetDateTime::from(Timestamp(ms)).format(FORMAT).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use cratekeeper_domain::{
-    Format, Mark, PackageVersion, PublishedFile, PythonVersion, distinct_part,
+    Format, Mark, PackageVersion, PublishedFile, PythonVersion, Timestamp, distinct_part,
 };
 use serde::Serialize;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use super::page::{CoreMetadata, File, Hash, Meta, Page, YankField, begin_html, end_html};
 pub use super::page::{Form, Links};
@@ -118,7 +116,7 @@ fn describe<'a>(
         url: format!("{folder}{}", file.name),
         hashes: hashes(published),
         size: Some(file.bytes),
-        upload_time: rfc3339(published.published_at_ms),
+        upload_time: Some(Timestamp(published.published_at_ms).to_string()),
         requires_python: facts.unwrap_or_default().requires_python.into(),
         core_metadata: metadata.map(hashes).map(CoreMetadata::With),
         provenance: None,
@@ -130,11 +128,6 @@ fn describe<'a>(
             (Mark::Usable | Mark::Removed, None) => YankField::Is(false),
         },
     }
-}
-
-fn rfc3339(time_ms: u64) -> Option<String> {
-    let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(time_ms) * 1_000_000);
-    time.ok()?.format(&Rfc3339).ok()
 }
 
 /// Renders the list of all packages.

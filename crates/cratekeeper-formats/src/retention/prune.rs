@@ -4,12 +4,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use cratekeeper_domain::{Format, PackageId, day_of};
+use cratekeeper_domain::{Day, Format, PackageId, day_of};
 
 use super::candidates::among_highest;
 use super::manifests::ManifestGraph;
 use super::outcome::StayReason;
-use super::release::{ReleaseFacts, ReleaseTag, date};
+use super::release::{ReleaseFacts, ReleaseTag};
 use super::versions::VersionGroup;
 use crate::image::attached::subject_of;
 
@@ -157,12 +157,12 @@ impl PruneRule<'_> {
         let since = self.used_since?;
         for (verb, last, ending) in uses {
             if let Some(day) = last.filter(|day| *day >= since) {
-                return Some(format!("was {verb} on {}{ending}", date(day)));
+                return Some(format!("was {verb} on {}{ending}", Day(day)));
             }
         }
         match self.known_since {
             Some(known) if known <= since => None,
-            Some(known) => Some(format!("{noun} before {} are not known", date(known))),
+            Some(known) => Some(format!("{noun} before {} are not known", Day(known))),
             None => Some(format!("its last {noun} are not known at the moment")),
         }
     }

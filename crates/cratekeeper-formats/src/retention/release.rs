@@ -1,6 +1,6 @@
 //! What the planner must know about a release.
 
-use cratekeeper_domain::{day_of, start_of_day, utc_date};
+use cratekeeper_domain::day_of;
 
 /// A version of a file package, or a manifest of an image. It is neither removed nor retired.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -56,9 +56,4 @@ impl ReleaseFacts {
         let changed_on = day_of(self.changed_at_ms());
         days.into_iter().flatten().fold(changed_on, u32::max)
     }
-}
-
-/// Formats a day like `2026-11-21`.
-pub fn date(day: u32) -> String {
-    utc_date(start_of_day(day))
 }

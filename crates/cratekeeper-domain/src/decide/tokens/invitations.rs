@@ -10,7 +10,7 @@ use crate::decide::{Caller, Decision, conflict, forbidden};
 use crate::event::AccountEvent;
 use crate::rejection::{Rejection, RejectionKind};
 use crate::state::{Account, Token, View};
-use crate::timestamp::utc_seconds;
+use crate::timestamp::Timestamp;
 
 /// How long a browser can repeat the form that accepted an invitation. The answer shows the token, and the form stays in the browser's history.
 const REPEATABLE_MS: u64 = 10 * 60 * 1000;
@@ -78,7 +78,7 @@ fn must_be_open(invitation: &Token, now_ms: u64) -> Result<(), Rejection> {
         ),
         Some(end) if end <= now_ms => refuse(format!(
             "this invitation expired at {}; ask an administrator for another one",
-            utc_seconds(end),
+            Timestamp(end).whole_seconds(),
         )),
         _ => Ok(()),
     }

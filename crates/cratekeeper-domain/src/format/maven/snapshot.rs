@@ -5,6 +5,7 @@ use time::macros::format_description;
 
 use crate::format::Format;
 use crate::name::PackageId;
+use crate::timestamp::Timestamp;
 
 /// End of the versions of Maven artifacts that can be published again and again. It is also the build of a file that was sent without one, until the
 /// leader chooses its build.
@@ -21,6 +22,5 @@ impl PackageId {
 pub(crate) fn build_time_ms(build: &str) -> Option<u64> {
     let format = format_description!("[year][month][day].[hour][minute][second]");
     let time = PrimitiveDateTime::parse(build.split_once('-')?.0, format).ok()?;
-    let seconds = u64::try_from(time.assume_utc().unix_timestamp()).ok()?;
-    Some(seconds * 1000)
+    (time.year() >= 1970).then(|| Timestamp::from(time.assume_utc()).ms())
 }

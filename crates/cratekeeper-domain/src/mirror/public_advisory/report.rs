@@ -18,6 +18,7 @@ use crate::limits::{
 };
 use crate::mirror::advisory::{AdvisoryKind, is_id};
 use crate::rejection::{Rejection, invalid, shown};
+use crate::timestamp::Timestamp;
 
 /// The weakness "embedded malicious code". Reports of GitHub about malware have no other mark.
 const MALICIOUS_CODE: &str = "CWE-506";
@@ -356,5 +357,5 @@ fn valid_ids<'a>(texts: impl Iterator<Item = &'a str>) -> Vec<String> {
 
 pub(crate) fn seconds(time: &str) -> Option<u64> {
     let parsed = OffsetDateTime::parse(time, &Rfc3339).ok()?;
-    Some(u64::try_from(parsed.unix_timestamp()).unwrap_or(0))
+    Some(Timestamp::from(parsed).ms() / 1000)
 }

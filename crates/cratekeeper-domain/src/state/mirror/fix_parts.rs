@@ -150,7 +150,7 @@ mod tests {
     fn add(files: &mut Files, name: &str, versions: &[Release<'_>]) {
         let mut file = String::new();
         for (version, hours, needs) in versions {
-            let time = crate::utc_seconds(NOW_MS - hours * HOUR_MS);
+            let time = crate::Timestamp(NOW_MS - hours * HOUR_MS).whole_seconds();
             let deps = needs
                 .iter()
                 .map(|(name, req)| format!(r#"{{"name":"{name}","req":"{req}"}}"#))

@@ -2,12 +2,12 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use cratekeeper_domain::limits::DAY_MS;
 use serde::{Deserialize, Serialize};
 
 use super::tiles::{Hash, Tile, root_of_edge};
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
-const DAY_MS: u64 = 24 * HOUR_MS;
 /// Older sizes are kept for each day instead of each hour.
 const HOURLY_MS: u64 = 35 * DAY_MS;
 /// About ten years. Records from before the first size count as old.

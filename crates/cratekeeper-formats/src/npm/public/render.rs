@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use cratekeeper_domain::words::some_of;
+
 use super::document::PublicDocument;
 use super::entry::Entry;
 use super::fields::Fields;
@@ -136,21 +138,14 @@ fn message(entries: &[&Entry<'_>], standings: &Standings) -> String {
             None => others += 1,
         }
     }
-    let line = |(reason, versions): &(&str, Vec<&str>)| format!("{}: {reason}", named(versions));
+    let line = |(reason, versions): &(&str, Vec<&str>)| {
+        format!("{}: {reason}", some_of(versions, NAMED_VERSIONS_MAX))
+    };
     let mut lines: Vec<String> = reasons.iter().map(line).collect();
     if others > 0 {
         lines.push(format!("{others} more: see cratekeeper policy explain"));
     }
     lines.join("\n")
-}
-
-fn named(versions: &[&str]) -> String {
-    match versions.split_at_checked(NAMED_VERSIONS_MAX) {
-        Some((first, more)) if !more.is_empty() => {
-            format!("{} and {} more", first.join(", "), more.len())
-        }
-        _ => versions.join(", "),
-    }
 }
 
 #[cfg(test)]
