@@ -10,13 +10,12 @@ use bytes::Bytes;
 use cratekeeper_base::with_causes;
 use cratekeeper_client::backup_api::BackupApi;
 use cratekeeper_client::{in_time, status};
-use cratekeeper_domain::{Checksum, ContentDigest, ObjectId};
+use cratekeeper_domain::{Checksum, ContentDigest, ObjectId, format_size};
 use cratekeeper_formats::image::hash::ContentHasher;
 use cratekeeper_store::spool::Spool;
 use cratekeeper_store::{ChunkStream, Source, Store, StoreError};
 use futures::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
-use indicatif::BinaryBytes;
 use reqwest::Response;
 
 use crate::tarballs::{LackingTarball, NeededTarball, Place, lacking};
@@ -165,9 +164,9 @@ impl Copies {
             bytes == 0 || free.is_none_or(|free| bytes.saturating_add(reserve) <= free),
             "not enough free space in {}: the next packages need {}, and {} must stay free, but there are only {}. Free some space, or use another location",
             self.to.describe(),
-            BinaryBytes(bytes),
-            BinaryBytes(reserve),
-            BinaryBytes(free.unwrap_or_default())
+            format_size(bytes),
+            format_size(reserve),
+            format_size(free.unwrap_or_default())
         );
         Ok(())
     }

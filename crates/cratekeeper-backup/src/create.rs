@@ -9,11 +9,11 @@ use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::HistoryHead;
+use cratekeeper_domain::Timestamp;
 use cratekeeper_store::{RecordStore, RecordStoreError, Stamp};
 use cratekeeper_wire::CHAIN_START;
 use cratekeeper_wire::backup::{MANIFEST, Manifest, SegmentBuilder};
 use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 use tokio::time::timeout;
 
 use crate::archive::Archive;
@@ -230,9 +230,8 @@ fn must_hold_reservation(
     Ok(())
 }
 
-fn seconds(time: OffsetDateTime) -> String {
-    let time = time.replace_nanosecond(0).unwrap_or(time);
-    time.format(&Rfc3339).unwrap_or_else(|_| time.to_string())
+fn seconds(time: OffsetDateTime) -> Timestamp {
+    Timestamp::from(time).whole_seconds()
 }
 
 struct Backup<'a> {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use cratekeeper_cluster::{HistoryHead, RecordBatches, Restore, StoreCheck};
-use cratekeeper_domain::{RecordedEvent, RequestId};
+use cratekeeper_domain::{RecordedEvent, RequestId, Timestamp};
 use cratekeeper_wire::decode_record;
 use time::OffsetDateTime;
 use tokio::runtime::Handle;
@@ -110,7 +110,7 @@ async fn last_until(archive: &Archive, time: OffsetDateTime) -> anyhow::Result<u
         }
         for record in archive.records(segment).await? {
             let recorded = decode_record(&record).context("read an event")?;
-            if i128::from(recorded.time_ms) * 1_000_000 > time.unix_timestamp_nanos() {
+            if OffsetDateTime::from(Timestamp(recorded.time_ms)) > time {
                 break;
             }
             last = recorded.sequence;

@@ -138,7 +138,7 @@ fn log_created(created: &CreatedBackup, record_store: &RecordStore) {
 }
 
 fn succeeded_at(time: OffsetDateTime) {
-    let seconds = time.unix_timestamp_nanos() as f64 / 1e9;
+    let seconds = (time - OffsetDateTime::UNIX_EPOCH).as_seconds_f64();
     metrics::gauge!("cratekeeper_backup_last_success_timestamp_seconds").set(seconds);
 }
 

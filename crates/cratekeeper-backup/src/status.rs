@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_base::{Freshness, Latest, TASK_PANICKED};
-use time::OffsetDateTime;
+use cratekeeper_domain::Timestamp;
 use tokio::time::timeout;
 
 use crate::archive::Archive;
@@ -99,19 +99,16 @@ async fn read(place: &PlaceSettings, history: &str) -> BackupStatus {
     let finished = manifest.and_then(|it| Some((it.succeeded_at()?, it.last_sequence)));
     BackupStatus {
         location: place.describe(),
-        finished_at_ms: finished.map(|(at, _)| milliseconds(at)),
+        finished_at_ms: finished.map(|(at, _)| Timestamp::from(at).ms()),
         sequence: finished.map(|(_, sequence)| sequence),
         problem: None,
     }
 }
 
-fn milliseconds(time: OffsetDateTime) -> u64 {
-    u64::try_from(time.unix_timestamp_nanos() / 1_000_000).unwrap_or(0)
-}
-
 #[cfg(test)]
 mod tests {
     use cratekeeper_wire::backup::{MANIFEST, Manifest};
+    use time::OffsetDateTime;
 
     use super::*;
 

@@ -7,7 +7,7 @@ pub mod own;
 pub mod problems;
 pub mod report;
 pub mod sboms;
-pub(crate) mod sentences;
+mod sentences;
 mod unchecked;
 pub mod verdict;
 

@@ -5,7 +5,6 @@ mod advisories;
 mod answer;
 mod asker;
 mod blind_spots;
-mod days;
 mod evidence;
 mod former_upstreams;
 mod json;
@@ -32,7 +31,8 @@ pub use blind_spots::blind_spots;
 use bytes::Bytes;
 use cratekeeper_api::{Recall, RecallQuestion, RecallWarning};
 use cratekeeper_cluster::{DownloadersOfNodes, ReadError};
-use cratekeeper_domain::{Finding, Rejection, Releases, add_listed, judge_releases};
+use cratekeeper_domain::{Day, Finding, Rejection, Releases, add_listed, judge_releases};
+use cratekeeper_downloads::RECORDED_DAYS;
 use evidence::Evidence;
 use futures::Stream;
 pub use listing::Limits;
@@ -45,6 +45,7 @@ use releases::releases_since;
 use sentences::Warning;
 pub use spread::{Spread, spreads};
 use targets::Targets;
+use time::OffsetDateTime;
 use tokio::sync::mpsc;
 use tokio::task::JoinError;
 use tokio::time::Instant;
@@ -190,4 +191,13 @@ async fn ask_nodes(app: &App) -> Result<(DownloadersOfNodes, bool), ReadError> {
     let (nodes, barrier) =
         tokio::join!(cluster.new_downloaders(deadline), cluster.barrier(deadline));
     Ok((nodes?, barrier.is_ok()))
+}
+
+fn today() -> Day {
+    OffsetDateTime::now_utc().date().into()
+}
+
+/// Returns the first day that can have a record.
+fn oldest_day() -> Day {
+    today().minus(RECORDED_DAYS)
 }

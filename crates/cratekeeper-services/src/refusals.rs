@@ -96,7 +96,9 @@ impl Refusals {
         }
 
         let own = self.own.lock();
-        let others = (stored.by_name.iter())
+        let others = stored
+            .by_name
+            .iter()
             .filter(|(name, _)| own.record.as_ref() != Some(name))
             .flat_map(|(_, entries)| entries);
         let all = others.chain(own.table.entries());
@@ -206,7 +208,7 @@ impl Refusals {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_base::timestamp::now_ms;
+    use cratekeeper_base::now_ms;
     use tempfile::TempDir;
 
     use super::table::tests::entry;

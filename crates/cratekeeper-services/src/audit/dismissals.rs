@@ -1,9 +1,8 @@
 //! Which dismissals count for a package. The rights of their authors are checked now, because owners and roles change.
 
 use cratekeeper_api as api;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Dismissal, Login, PackageId, RecordedDismissal, Role};
+use cratekeeper_domain::{Dismissal, Login, PackageId, RecordedDismissal, Role, Timestamp};
 
 use super::findings::Finding;
 
@@ -58,7 +57,7 @@ pub fn dismissal_to_api(recorded: &RecordedDismissal) -> api::Dismissal {
         packages: dismissal.packages.to_string(),
         reason: dismissal.reason.clone(),
         author: recorded.author.to_string(),
-        created_at: rfc3339(recorded.dismissed_at_ms),
-        until: rfc3339(dismissal.until_ms),
+        created_at: Timestamp(recorded.dismissed_at_ms),
+        until: Timestamp(dismissal.until_ms),
     }
 }

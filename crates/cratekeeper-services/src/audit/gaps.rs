@@ -72,7 +72,7 @@ impl Gap {
         }
 
         for system in list.systems() {
-            let mut packages = (list.components()).filter(|it| it.system.as_ref() == Some(system));
+            let mut packages = list.components().filter(|it| it.system.as_ref() == Some(system));
             match system.distribution() {
                 None => gaps.push(Gap::UnknownDistribution(system.clone())),
                 Some(_) if packages.any(|it| it.comparable_in().is_some()) => {}

@@ -91,7 +91,7 @@ pub fn audit(
     report.gaps.extend(of_dependencies.filter(|it| !report.gaps.contains(it)));
     report.gaps.dedup();
     let accepted = dismissals.covering_gaps();
-    report.gaps_dismissal = (accepted.filter(|_| !report.gaps.is_empty())).map(dismissal_to_api);
+    report.gaps_dismissal = accepted.filter(|_| !report.gaps.is_empty()).map(dismissal_to_api);
 
     report.verdict = verdict([], !report.gaps.is_empty(), dismissals);
     let mut rows = Rows { report: &mut report, dismissals, all, all_lack_a_fix: true };

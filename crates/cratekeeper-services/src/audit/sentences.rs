@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use cratekeeper_api::{AuditReport, Upgrade};
+use cratekeeper_domain::words::{counted, plural, some_of};
 
 /// Maximum number of packages in a note.
 const NAMED_MAX: usize = 10;
@@ -17,18 +18,14 @@ pub(super) struct Counts {
 }
 
 pub(super) fn notes(counts: &Counts) -> impl Iterator<Item = String> {
-    let own = counted(counts.own, "package is", "packages are")
+    let own = plural(counts.own, "package is", "packages are")
         + " from this registry, so advisories about public packages do not apply.";
     (counts.own > 0).then_some(own).into_iter().chain(about_namesakes(&counts.namesakes))
 }
 
 /// `hint` says where to find the names that do not fit.
 pub(super) fn first_of(names: &BTreeSet<String>, hint: &str) -> String {
-    let named = Vec::from_iter(names.iter().take(NAMED_MAX).map(String::as_str)).join(", ");
-    match names.len().saturating_sub(NAMED_MAX) {
-        0 => named,
-        others => format!("{named} and {others} more{hint}"),
-    }
+    some_of(names, NAMED_MAX) + if names.len() > NAMED_MAX { hint } else { "" }
 }
 
 fn about_namesakes(namesakes: &BTreeSet<String>) -> Option<String> {
@@ -43,26 +40,26 @@ pub(super) fn summary(report: &AuditReport, counts: &Counts) -> String {
     if report.packages == 0 && !report.gaps.is_empty() {
         return "not checked".to_owned();
     }
-    let mut parts = vec![counted(report.packages, "package", "packages")];
+    let mut parts = vec![counted(report.packages, "package")];
 
     let is_malware = |upgrade: &&Upgrade| upgrade.findings.iter().any(|it| it.malware);
     let (malware, others): (Vec<_>, Vec<_>) = report.upgrades.iter().partition(is_malware);
     let (upgrades, unfixed): (Vec<_>, Vec<_>) =
         others.into_iter().partition(|it| it.fixed_in.is_some());
     if !malware.is_empty() {
-        parts.push(counted(malware.len() as u64, "is malware", "are malware"));
+        parts.push(plural(malware.len(), "is malware", "are malware"));
     }
     if !upgrades.is_empty() {
         let findings = upgrades.iter().flat_map(|upgrade| &upgrade.findings);
         let fixed = BTreeSet::from_iter(findings.map(|finding| &finding.advisory)).len();
         parts.push(format!(
             "{} {}",
-            counted(upgrades.len() as u64, "upgrade fixes", "upgrades fix"),
-            counted(fixed as u64, "vulnerability", "vulnerabilities"),
+            plural(upgrades.len(), "upgrade fixes", "upgrades fix"),
+            plural(fixed, "vulnerability", "vulnerabilities"),
         ));
     }
     if !unfixed.is_empty() {
-        parts.push(counted(unfixed.len() as u64, "has", "have") + " a vulnerability without a fix");
+        parts.push(plural(unfixed.len(), "has", "have") + " a vulnerability without a fix");
     }
 
     let has_others = report.folded_count > 0 || !report.dismissed.is_empty();
@@ -82,7 +79,7 @@ pub(super) fn folded(report: &AuditReport, all_lack_a_fix: bool) -> Option<Strin
     let count = report.folded_count;
     let subject = match (count, report.upgrades.is_empty()) {
         (0, _) => return None,
-        (_, true) => counted(count, "vulnerability", "vulnerabilities"),
+        (_, true) => plural(count, "vulnerability", "vulnerabilities"),
         (_, false) => format!("{count} more"),
     };
     let reason = match (count, all_lack_a_fix) {
@@ -92,8 +89,4 @@ pub(super) fn folded(report: &AuditReport, all_lack_a_fix: bool) -> Option<Strin
         (_, false) => "are unimportant, or are left to the distribution or the host",
     };
     Some(format!("{subject} {reason}"))
-}
-
-pub(crate) fn counted(count: u64, one: &str, several: &str) -> String {
-    format!("{count} {}", if count == 1 { one } else { several })
 }

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use cratekeeper_api::{AuditReport, AuditedPackage, UncheckedEntry};
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::Visibility;
+use cratekeeper_domain::words::plural;
 use cratekeeper_formats::sbom::{Doubt, Sbom, open_guesses};
 
 use super::own::is_hidden;
-use super::sentences::{counted, first_of};
+use super::sentences::first_of;
 
 /// Adds them to the report, with one note for each reason. Returns whether there are any. Without a `reader`, no name is hidden.
 pub(super) fn name_unchecked(
@@ -46,7 +47,7 @@ pub(super) fn name_unchecked(
         report.notes.push(format!("{}: {named}.", explain(*doubt)));
     }
     if nameless > 0 {
-        let subject = counted(nameless, "entry was", "entries were");
+        let subject = plural(nameless, "entry was", "entries were");
         report
             .notes
             .push(format!("{subject} not checked, and the list has no name that can be shown."));

@@ -7,8 +7,8 @@ mod old_registry;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use cratekeeper_base::now_ms;
 use cratekeeper_base::random_bytes;
-use cratekeeper_base::timestamp::now_ms;
 use cratekeeper_domain::TokenHash;
 use http::HeaderValue;
 use memory::Memory;

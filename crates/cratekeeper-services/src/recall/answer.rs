@@ -5,7 +5,7 @@ use std::sync::Arc;
 use cratekeeper_api::Recall;
 use cratekeeper_base::compute;
 use cratekeeper_cluster::DownloadersOfNodes;
-use cratekeeper_domain::limits::DAY_MS;
+use cratekeeper_domain::Timestamp;
 
 use super::listing::Listing;
 use super::{RecallError, pulls, sentences};
@@ -35,7 +35,7 @@ impl Answer {
         self.described[0] += part.releases.len() as u64;
         self.described[1] += part.unknown.len() as u64;
 
-        let since_day = listing.since_ms() / DAY_MS;
+        let since_day = Timestamp(listing.since_ms()).day();
         let sees_people = listing.asker.sees_people();
         pulls::add(&listing.app, &self.nodes, since_day, sees_people, &mut part).await?;
         part.warnings.retain(|it| !self.rest.warnings.contains(it));

@@ -6,17 +6,15 @@ use std::sync::Arc;
 
 use cratekeeper_api::BlindSpot;
 use cratekeeper_domain::Publisher;
-use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_downloads::{Line, Part, Scope};
 
-use super::days::{date_of, today};
 use super::evidence::EARLIER_DAYS;
 use super::lists::ListEvidence;
-use super::{Asker, RecallError, ask_nodes, releases_since};
+use super::{Asker, RecallError, ask_nodes, releases_since, today};
 use crate::app::App;
 
 /// Number of days before today whose releases count.
-const DAYS: u64 = 7;
+const DAYS: u32 = 7;
 
 /// Returns those that the asker may see, in order.
 pub async fn blind_spots(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallError> {
@@ -27,11 +25,12 @@ pub async fn blind_spots(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>,
 
 async fn find(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallError> {
     let (nodes, _) = ask_nodes(app).await?;
-    let since_day = today().saturating_sub(DAYS);
+    let since_day = today().minus(DAYS);
     let mut spots = app
         .compute(move |app| {
             let mut published: BTreeMap<String, BlindSpot> = BTreeMap::new();
-            let (releases, _) = releases_since(app, since_day * DAY_MS, &ListEvidence::default())?;
+            let (releases, _) =
+                releases_since(app, since_day.start().ms(), &ListEvidence::default())?;
             for release in releases.iter() {
                 let name = match release.publisher.clone() {
                     Publisher::Project(name) => name,
@@ -51,11 +50,9 @@ async fn find(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallErro
         })
         .await?;
     let publishers = spots.iter().map(|it| it.publisher.clone()).collect();
-    let scope = Scope {
-        first: date_of(since_day.saturating_sub(EARLIER_DAYS)),
-        parts: [Part::Sources].into(),
-    };
-    let scanning = (app.downloaded_by).scan(scope, &nodes, publishers, remove_seen);
+    let scope =
+        Scope { first: since_day.minus(EARLIER_DAYS).into(), parts: [Part::Sources].into() };
+    let scanning = app.downloaded_by.scan(scope, &nodes, publishers, remove_seen);
     let (unseen, coverage) = scanning.await?;
     if coverage.store_failed {
         return Err(RecallError::NoStore);

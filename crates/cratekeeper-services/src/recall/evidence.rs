@@ -4,22 +4,22 @@ use std::collections::{BTreeSet, HashMap};
 use std::ops::ControlFlow;
 
 use cratekeeper_cluster::DownloadersOfNodes;
-use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_domain::{Circumstances, Format, KnownDownloads, Release, Suspect};
+use cratekeeper_domain::{
+    Circumstances, Day, Format, KnownDownloads, Release, Suspect, Timestamp, start_of_day,
+};
 use cratekeeper_downloads::{
     Coverage, Lack, Line, Numbering, Part, Scope, UNNAMED, UNRECORDED_PERSON,
 };
 use time::Date;
 
-use super::RecallError;
-use super::days::{date_of, day_of, ms_of, oldest_day, today};
 use super::former_upstreams::FormerUpstreams;
 use super::lists::ListEvidence;
 use super::targets::{Presence, Target, Targets};
+use super::{RecallError, oldest_day, today};
 use crate::app::App;
 
 /// A project with a warm cache downloads little. So this many earlier days show whether it uses the registry.
-pub(super) const EARLIER_DAYS: u64 = 7;
+pub(super) const EARLIER_DAYS: u32 = 7;
 
 pub(super) struct Evidence {
     pub(super) downloads: KnownDownloads,
@@ -28,7 +28,7 @@ pub(super) struct Evidence {
     pub(super) coverage: Coverage,
     /// Upstreams that are no longer configured, and from which clients got a package with the name of a target.
     pub(super) former_upstreams: BTreeSet<String>,
-    first_day: u64,
+    first_day: Day,
 }
 
 /// Finds the targets by the IDs of their packages.
@@ -62,17 +62,17 @@ impl Evidence {
         targets: &Targets,
         lists: ListEvidence,
         nodes: &DownloadersOfNodes,
-        malware_since: Option<Date>,
+        malware_since: Option<Day>,
     ) -> Result<Evidence, RecallError> {
         // A gap can also hide malware that is not among the targets.
-        let searched_day = malware_since.map_or_else(today, day_of);
-        let since_day = searched_day.min(targets.exists_since_ms() / DAY_MS);
-        let first_day = oldest_day().max(since_day.saturating_sub(EARLIER_DAYS));
+        let searched_day = malware_since.unwrap_or_else(today);
+        let since_day = searched_day.min(Timestamp(targets.exists_since_ms()).day());
+        let first_day = oldest_day().max(since_day.minus(EARLIER_DAYS));
         let search = Search::new(app, targets, first_day);
         let of_targets = targets.0.iter().map(|target| Part::of(&target.about.id));
         let searched = malware_since.into_iter().flat_map(|_| Part::all_packages());
         let scope = Scope {
-            first: date_of(first_day),
+            first: first_day.into(),
             parts: of_targets.chain(searched).chain([Part::Sources]).collect(),
         };
         let scanning = app.downloaded_by.scan(scope, nodes, search, Search::visit);
@@ -81,7 +81,7 @@ impl Evidence {
         let is_audited = |target: &Target| target.format == Format::Npm;
         let audits_count = malware_since.is_some() || targets.0.iter().any(is_audited);
         coverage.gaps.retain(|(day, lack)| {
-            since_day <= day_of(*day) && (audits_count || *lack != Lack::Audits)
+            since_day <= Day::from(*day) && (audits_count || *lack != Lack::Audits)
         });
         Ok(Evidence {
             downloads: found.downloads,
@@ -96,20 +96,21 @@ impl Evidence {
     /// Returns the time before which the records show nothing.
     pub(super) fn recorded_since_ms(&self) -> u64 {
         if self.coverage.store_failed {
-            return self.first_day * DAY_MS;
+            return self.first_day.start().ms();
         }
-        self.coverage.since.map_or(u64::MAX, ms_of)
+        self.coverage.since.map_or(u64::MAX, |it| Timestamp::from(it).whole_seconds().ms())
     }
 
     pub(super) fn circumstances(&self) -> Circumstances {
         let recorded_since_ms = self.recorded_since_ms();
-        let days = self.coverage.gaps.iter().map(|it| day_of(it.0));
-        let since = days.filter(|day| recorded_since_ms / DAY_MS <= *day);
-        let mut gaps_ms: BTreeSet<u64> = since.map(|day| day * DAY_MS).collect();
+        let days = self.coverage.gaps.iter().map(|it| Day::from(it.0));
+        let since = days.filter(|day| Timestamp(recorded_since_ms).day() <= *day);
+        let mut gaps_ms: BTreeSet<u64> = since.map(|day| day.start().ms()).collect();
         for until in self.coverage.silent.values() {
-            let from_ms = until.map_or(self.first_day * DAY_MS, ms_of);
-            let later_days = from_ms / DAY_MS + 1..=today();
-            gaps_ms.extend(later_days.map(|day| day * DAY_MS).chain([from_ms]));
+            let from_ms = until
+                .map_or(self.first_day.start().ms(), |it| Timestamp::from(it).whole_seconds().ms());
+            let later_days = Timestamp(from_ms).day().plus(1).0..=today().0;
+            gaps_ms.extend(later_days.map(start_of_day).chain([from_ms]));
         }
         Circumstances { recorded_since_ms, gaps_ms }
     }
@@ -143,7 +144,7 @@ impl Wanted {
 }
 
 impl Search {
-    fn new(app: &App, targets: &Targets, first_day: u64) -> Search {
+    fn new(app: &App, targets: &Targets, first_day: Day) -> Search {
         let (mut index, mut sources, mut suspects) = (Index::default(), Vec::new(), Vec::new());
         for (place, target) in targets.0.iter().enumerate() {
             let origins = origins(app, target);
@@ -168,7 +169,7 @@ impl Search {
             (UNRECORDED_PERSON.to_owned(), KnownDownloads::UNRECORDED_PERSON),
         ];
         Search {
-            downloads: KnownDownloads::new(suspects, first_day),
+            downloads: KnownDownloads::new(suspects, first_day.0.into()),
             index,
             sources,
             former: FormerUpstreams::new(app, targets),
@@ -179,7 +180,7 @@ impl Search {
     }
 
     fn visit(&mut self, date: Date, line: Line<'_>) -> ControlFlow<()> {
-        let ((id, version), day) = (line.package_and_version(), day_of(date));
+        let ((id, version), day) = (line.package_and_version(), u64::from(Day::from(date).0));
         if let Some(source) = line.source() {
             self.visit_source(origin(source), day, line);
         }
@@ -241,7 +242,7 @@ impl Search {
         };
         let clients = self.numbering.clients(line, number_of);
         self.clients.clear();
-        (self.clients).extend(
+        self.clients.extend(
             clients.map(|(client, how)| (client, how == cratekeeper_downloads::Evidence::Download)),
         );
     }

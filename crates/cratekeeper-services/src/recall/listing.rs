@@ -5,17 +5,15 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use cratekeeper_api::{Recall, RecalledRelease, RecalledVersion, VersionUser};
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    ContentDigest, Finding, Mark, PackageId, PackagePart, Possession, Publisher, Reason, Release,
-    Releases, StreamId, Version,
+    ContentDigest, Day, Finding, Mark, PackageId, PackagePart, Possession, Publisher, Reason,
+    Release, Releases, StreamId, Timestamp, Version,
 };
 use cratekeeper_downloads::is_project;
 use cratekeeper_formats::image::attached::subject_of;
 
-use super::days::{date_of, day_of};
 use super::evidence::Evidence;
 use super::targets::Targets;
 use super::{Asker, sentences};
@@ -118,11 +116,12 @@ impl Listing {
     fn add_coverage(&self, recall: &mut Recall) {
         let evidence = &self.evidence;
         let since = evidence.coverage.since;
-        recall.recorded_since = since.map(|time| time.date().to_string());
+        recall.recorded_since = since.map(|time| time.date().into());
         let firsts = self.targets.0.iter().filter_map(|it| it.first);
         let from_ms = firsts.fold(evidence.recorded_since_ms(), |ms, it| ms.min(it.time_ms));
         let gaps = evidence.coverage.gaps.iter().map(|(day, _)| *day);
-        let days: BTreeSet<_> = gaps.filter(|it| from_ms / DAY_MS <= day_of(*it)).collect();
+        let days: BTreeSet<_> =
+            gaps.filter(|it| Timestamp(from_ms).day() <= Day::from(*it)).collect();
         recall.missing_days = days.iter().map(ToString::to_string).collect();
     }
 
@@ -161,8 +160,8 @@ impl Listing {
             let mut about = RecalledVersion {
                 known: target.about.known || used || !target.components.is_empty(),
                 used,
-                first_download: first_ms.map(rfc3339),
-                refused_since: target.refused_since_ms.map(rfc3339),
+                first_download: first_ms.map(Timestamp),
+                refused_since: target.refused_since_ms.map(Timestamp),
                 ..target.about.clone()
             };
             about.text = sentences::about_version(&about, target, first_ms);
@@ -170,7 +169,7 @@ impl Listing {
             firsts_ms.extend(first_ms);
         }
         recall.versions.sort_by_key(|it| !it.used);
-        recall.first_download = firsts_ms.into_iter().min().map(rfc3339);
+        recall.first_download = firsts_ms.into_iter().min().map(Timestamp);
         if let [only] = &*recall.versions {
             recall.version = Some(only.name());
         }
@@ -261,7 +260,7 @@ impl Listing {
         let mut current = RecalledRelease {
             id: release.package.to_string(),
             version: release.version.to_owned(),
-            published_at: rfc3339(release.published_ms),
+            published_at: Timestamp(release.published_ms),
             ..RecalledRelease::default()
         };
         let digest = ContentDigest::parse(release.version).ok();
@@ -337,8 +336,8 @@ pub(super) fn user_to_api(name: Option<&str>, possession: Possession) -> Version
     VersionUser {
         kind: kind.to_owned(),
         name: name.map(str::to_owned),
-        first_day: date_of(possession.first_day).to_string(),
-        last_day: date_of(possession.last_day).to_string(),
+        first_day: Timestamp(possession.first_day * DAY_MS).day(),
+        last_day: Timestamp(possession.last_day * DAY_MS).day(),
         downloaded: possession.downloaded,
     }
 }

@@ -221,7 +221,7 @@ fn has_version(target: &Target, component: &Component) -> bool {
     let (version, source_version) = (&component.version, &component.source_version);
     match component.format() {
         Some(format) => meant_by(format, typed)(version),
-        None => (source_version.iter().chain([version])).any(|it| names_build(typed, it)),
+        None => source_version.iter().chain([version]).any(|it| names_build(typed, it)),
     }
 }
 

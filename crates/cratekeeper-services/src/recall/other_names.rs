@@ -110,7 +110,8 @@ fn namesakes(
     };
     let public = app.mirrors.all_public().filter_map(|it| it.id(name));
     let crates = app.mirrors.all().filter_map(|it| it.krate(&name.to_ascii_lowercase()));
-    let candidates = (public.filter(|id| id.format() != Format::Image))
+    let candidates = public
+        .filter(|id| id.format() != Format::Image)
         .map(|id| (id.to_string(), id.format(), Package::Public(id)))
         .chain(crates.map(|id| (id.to_string(), Format::Crate, Package::Crate(id))));
 

@@ -6,14 +6,13 @@ use std::ops::ControlFlow;
 
 use cratekeeper_api::Recall;
 use cratekeeper_cluster::DownloadersOfNodes;
-use cratekeeper_domain::Possession;
+use cratekeeper_domain::{Day, Possession};
 use cratekeeper_downloads::{Lack, Line, Part, Scope, is_project};
 use time::Date;
 
-use super::RecallError;
-use super::days::{date_of, day_of, oldest_day};
 use super::listing::user_to_api;
 use super::sentences::Warning;
+use super::{RecallError, oldest_day};
 use crate::app::App;
 
 /// Maximum number of pairs of an image and a client in an answer.
@@ -34,7 +33,7 @@ struct Pulls {
 pub(super) async fn add(
     app: &App,
     nodes: &DownloadersOfNodes,
-    since_day: u64,
+    since_day: Day,
     with_people: bool,
     recall: &mut Recall,
 ) -> Result<(), RecallError> {
@@ -50,8 +49,8 @@ pub(super) async fn add(
     if wanted.places.is_empty() {
         return Ok(());
     }
-    let scope = Scope { first: date_of(since_day.max(oldest_day())), parts: [Part::Images].into() };
-    let scanning = (app.downloaded_by).scan(scope, nodes, wanted, Pulls::visit);
+    let scope = Scope { first: since_day.max(oldest_day()).into(), parts: [Part::Images].into() };
+    let scanning = app.downloaded_by.scan(scope, nodes, wanted, Pulls::visit);
     let (pulls, coverage) = scanning.await?;
     let mut found = Vec::from_iter(pulls.found);
     found.sort_by_key(|(_, possession)| Reverse(possession.last_day));
@@ -77,7 +76,7 @@ impl Pulls {
         };
         // Unknown images must not use all the space.
         let share = if place < self.named { 1 } else { 4 };
-        let day = day_of(date);
+        let day = u64::from(Day::from(date).0);
         for (name, _) in line.clients() {
             if !self.with_people && !name.is_some_and(is_project) {
                 continue;

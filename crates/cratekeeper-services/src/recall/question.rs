@@ -6,13 +6,13 @@ use cratekeeper_api::RecallQuestion;
 use cratekeeper_api::mirrored::split_date;
 use cratekeeper_domain::limits::VERSIONS_PER_RECALL_MAX;
 use cratekeeper_domain::{
-    Ecosystem, Format, PackageId, PublicId, Rejection, RejectionKind, UpstreamCrateId, shown,
-    split_at_colon, split_at_upstream,
+    Day, Ecosystem, Format, PackageId, PublicId, Rejection, UpstreamCrateId, shown, split_at_colon,
+    split_at_upstream,
 };
+use time::Date;
 use time::macros::format_description;
-use time::{Date, OffsetDateTime};
 
-use super::Asker;
+use super::{Asker, today};
 use crate::app::App;
 
 /// Maximum length of a version. A digest with SHA-512 is the longest.
@@ -37,7 +37,7 @@ pub(super) type VersionFilter = Option<String>;
 pub(super) struct Question {
     pub(super) packages: BTreeMap<Package, BTreeSet<VersionFilter>>,
     pub(super) advisories: BTreeSet<String>,
-    pub(super) malware_since: Option<Date>,
+    pub(super) malware_since: Option<Day>,
 }
 
 impl Question {
@@ -48,12 +48,12 @@ impl Question {
     ) -> Result<Question, Rejection> {
         let malware_since = question.malware_since.as_deref().map(past_day);
         if question.versions.is_empty() && malware_since.is_none() {
-            return Err(invalid(
+            return Err(Rejection::invalid(
                 "nothing to recall: expected a version such as `npm/debug@4.4.2`, or `malware_since`",
             ));
         }
         if question.versions.len() > VERSIONS_PER_RECALL_MAX {
-            return Err(invalid(format!(
+            return Err(Rejection::invalid(format!(
                 "too many versions for one recall: maximum {VERSIONS_PER_RECALL_MAX}"
             )));
         }
@@ -68,12 +68,12 @@ impl Question {
             let package = package(app, id)?;
             if !asker.may_ask_about(&package) {
                 let sentence = format!("this token cannot read `{}`", shown(id));
-                return Err(Rejection::new(RejectionKind::Forbidden, sentence));
+                return Err(Rejection::forbidden(sentence));
             }
             if let Package::Public(public) = &package
                 && let Some(message) = wrong_upstream(app, public)
             {
-                return Err(invalid(message));
+                return Err(Rejection::invalid(message));
             }
             let asked = version.map(str::to_owned);
             packages.entry(package).or_default().insert(asked);
@@ -83,7 +83,7 @@ impl Question {
 }
 
 fn is_advisory(text: &str) -> bool {
-    let is_plain = (text.bytes()).all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+    let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
     let has_prefix = |(first, _)| ADVISORY_PREFIXES.split(' ').any(|it| it == first);
     is_plain && text.len() <= VERSION_BYTES_MAX && text.split_once('-').is_some_and(has_prefix)
 }
@@ -105,7 +105,7 @@ fn split(text: &str) -> Result<(&str, Option<&str>), Rejection> {
     };
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-+_!:~".contains(&byte);
     if version.is_empty() || version.len() > VERSION_BYTES_MAX || !version.bytes().all(is_allowed) {
-        return Err(invalid(format!(
+        return Err(Rejection::invalid(format!(
             "invalid version in `{}`: expected one exact version, such as `4.4.2`. An ID alone means all versions",
             shown(text)
         )));
@@ -134,7 +134,9 @@ fn package(app: &App, id: &str) -> Result<Package, Rejection> {
     } else {
         format!("something like `{upstream}/NAME@VERSION`")
     };
-    found.ok_or_else(|| invalid(format!("invalid name in `{}`: expected {expected}", shown(id))))
+    found.ok_or_else(|| {
+        Rejection::invalid(format!("invalid name in `{}`: expected {expected}", shown(id)))
+    })
 }
 
 /// Returns the ecosystem with this name if a list has named it. With an upstream for it, an answer without downloads would mislead.
@@ -163,26 +165,22 @@ fn unknown_upstream(app: &App, upstream: &str, id: &str) -> Rejection {
     } else {
         format!("expected {}", names.join(" or "))
     };
-    invalid(format!(
+    Rejection::invalid(format!(
         "unknown upstream `{}` in `{}`: {known}. IDs of own packages look like `image:shop/api` or `npm:@acme/ui`",
         shown(upstream),
         shown(id),
     ))
 }
 
-fn past_day(text: &str) -> Result<Date, Rejection> {
+fn past_day(text: &str) -> Result<Day, Rejection> {
     let day = Date::parse(text, format_description!("[year]-[month]-[day]")).ok();
-    let past = day.filter(|day| *day <= OffsetDateTime::now_utc().date());
+    let past = day.map(Day::from).filter(|day| *day <= today());
     past.ok_or_else(|| {
-        invalid(format!(
+        Rejection::invalid(format!(
             "invalid day `{}`: expected today or an earlier day in UTC, such as `2026-11-02`",
             shown(text)
         ))
     })
-}
-
-fn invalid(sentence: impl Into<String>) -> Rejection {
-    Rejection::new(RejectionKind::Invalid, sentence)
 }
 
 #[cfg(test)]

@@ -3,12 +3,11 @@
 use std::ops::ControlFlow;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_domain::{Release, Releases};
+use cratekeeper_domain::{Release, Releases, Timestamp};
 use cratekeeper_downloads::Downloader;
 
-use super::days::oldest_day;
 use super::lists::ListEvidence;
+use super::oldest_day;
 use crate::app::App;
 
 /// Number of uploads from which a recall examines no more that are older than all records of downloads. They need about 220 MB.
@@ -48,5 +47,5 @@ pub(super) fn releases_since(
 /// Returns the time of the oldest release if there is no space for older ones.
 fn cut_at_ms(releases: &Releases) -> Option<u64> {
     let oldest_ms = (UPLOADS_MAX <= releases.len()).then(|| releases.get(0).published_ms);
-    oldest_ms.filter(|ms| ms / DAY_MS < oldest_day())
+    oldest_ms.filter(|ms| Timestamp(*ms).day() < oldest_day())
 }

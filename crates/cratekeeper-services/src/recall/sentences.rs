@@ -4,13 +4,13 @@ use std::fmt::Display;
 
 use cratekeeper_api::mirrored::denied_target;
 use cratekeeper_api::{Recall, RecallWarning, RecalledVersion};
-use cratekeeper_domain::{Finding, Reason, utc_seconds};
+use cratekeeper_domain::words::{counted, plural};
+use cratekeeper_domain::{Finding, Reason, Timestamp};
 use cratekeeper_downloads::Lack;
 use time::Date;
 
 use super::targets::{Subject, Target};
 use crate::audit::gaps::Gap;
-use crate::audit::sentences::counted;
 
 /// Maximum number of days, versions or advisories in a sentence.
 const NAMED_MAX: usize = 5;
@@ -110,7 +110,7 @@ impl From<Warning> for RecallWarning {
             Warning::TooManyUsers => ("too_many", "Too many clients have these versions, so some affected releases are only listed as unknown. Ask about fewer versions.".into()),
             Warning::TooMuchMalware => ("too_many", "There is too much malware for one answer, so some is left out. Choose a later day.".into()),
             Warning::MissingPulls => ("missing_pulls", "Some pulls of these images are missing.".into()),
-            Warning::UnreadLists(count) => ("unread_lists", format!("This node has not read {} of contents, so releases may be missing. Ask again in a minute.", counted(count as u64, "list", "lists"))),
+            Warning::UnreadLists(count) => ("unread_lists", format!("This node has not read {} of contents, so releases may be missing. Ask again in a minute.", counted(count, "list"))),
             Warning::UnreadDependencies => ("unread_lists", "Direct dependencies were examined only for the releases that this node knows to be in use. Older or very new ones can depend on malware, too.".into()),
             Warning::Guesses(ids) => ("only_lists", format!("Lists of {} have guessed names, such as the groups of JARs, so a recall can miss these entries. `cratekeeper audit` names them.", some_of(&ids))),
             Warning::OnlyLists => ("only_lists", "Releases without a list of contents can also be affected, and so can everything that `cratekeeper audit` reports as not checked.".into()),
@@ -280,7 +280,7 @@ pub(super) fn summary(recall: &Recall, listed: [u64; 2], is_owner: bool) -> Stri
     // Without a name, no release can be traced to a download, and the first sentence says what is missing.
     let has_no_trace = !is_owner && is_anonymous(recall);
     if named > 0 {
-        let releases = counted(named, "release is", "releases are");
+        let releases = plural(named, "release is", "releases are");
         sentences.push(format!("{releases} affected."));
     } else if is_owner {
         sentences.push("None of your releases is known to be affected.".into());
@@ -288,7 +288,7 @@ pub(super) fn summary(recall: &Recall, listed: [u64; 2], is_owner: bool) -> Stri
         sentences.push("No release is known to be affected.".into());
     }
     if unknown > 0 {
-        let releases = counted(unknown, "release", "releases");
+        let releases = counted(unknown, "release");
         sentences.push(format!("For {releases}, it is not known."));
     }
     if !has_no_trace && !recall.warnings.is_empty() {
@@ -317,8 +317,8 @@ fn users(recall: &Recall, it: &str) -> String {
     let (projects, people) = (recall.projects.len() as u64, recall.people.len() as u64);
     let has_unnamed = recall.users.iter().any(|user| user.name.is_none());
     let groups = [
-        (projects > 0).then(|| counted(projects, "project", "projects")),
-        (people > 0).then(|| counted(people, "person", "people")),
+        (projects > 0).then(|| counted(projects, "project")),
+        (people > 0).then(|| plural(people, "person", "people")),
         has_unnamed.then(|| "anonymous clients".to_owned()),
     ];
     let who: Vec<String> = groups.into_iter().flatten().collect();
@@ -337,7 +337,7 @@ fn users(recall: &Recall, it: &str) -> String {
 
 /// Returns `a, b and c`, or the first ones and the number of the others.
 fn some_of(all: &[impl Display]) -> String {
-    let mut named: Vec<String> = (all.iter().take(NAMED_MAX).map(ToString::to_string)).collect();
+    let mut named: Vec<String> = all.iter().take(NAMED_MAX).map(ToString::to_string).collect();
     if all.len() > NAMED_MAX {
         named.push(format!("{} more", all.len() - NAMED_MAX));
     }
@@ -349,5 +349,5 @@ fn some_of(all: &[impl Display]) -> String {
 
 /// Formats a time like `2026-11-21 15:14 UTC`.
 fn moment(time_ms: u64) -> String {
-    format!("{} UTC", utc_seconds(time_ms)[..16].replace('T', " "))
+    format!("{} UTC", Timestamp(time_ms).to_string()[..16].replace('T', " "))
 }

@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use cratekeeper_api::RecalledVersion;
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
     Ecosystem, FirstDownload, Format, MavenOrder, PackageId, Verdict, names_version,
     split_at_upstream,
@@ -18,9 +17,8 @@ use futures::future::join_all;
 use public::Document;
 use tokio::time::Instant;
 
-use super::days::oldest_day;
 use super::question::{Package, Question, VersionFilter};
-use super::{Asker, RecallError};
+use super::{Asker, RecallError, oldest_day};
 use crate::app::App;
 
 /// Maximum number of documents that a recall holds at the same time.
@@ -150,7 +148,7 @@ impl Target {
         if self.versions.as_ref().is_some_and(Vec::is_empty) {
             return u64::MAX;
         }
-        let recorded_ms = self.published_ms.unwrap_or(0).max(oldest_day() * DAY_MS);
+        let recorded_ms = self.published_ms.unwrap_or(0).max(oldest_day().start().ms());
         let first_ms = self.first.map(|it| it.time_ms.saturating_sub(it.lag_ms));
         first_ms.map_or(recorded_ms, |ms| ms.min(recorded_ms))
     }

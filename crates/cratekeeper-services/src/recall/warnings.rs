@@ -3,13 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_api::RecalledVersion;
-use cratekeeper_domain::KnownDownloads;
-use cratekeeper_domain::limits::DAY_MS;
+use cratekeeper_domain::{Day, KnownDownloads, Timestamp};
 use cratekeeper_downloads::Lack;
 use time::Date;
 
 use super::Asker;
-use super::days::{day_of, ms_of};
 use super::evidence::Evidence;
 use super::sentences::Warning;
 use super::targets::{Presence, Target, Targets};
@@ -54,7 +52,7 @@ pub(super) fn about(
 }
 
 fn about_records(evidence: &Evidence) -> Vec<Warning> {
-    let (coverage, since_day) = (&evidence.coverage, evidence.recorded_since_ms() / DAY_MS);
+    let (coverage, since_day) = (&evidence.coverage, Timestamp(evidence.recorded_since_ms()).day());
     let mut all = Vec::new();
     if coverage.store_failed {
         all.push(Warning::NoStore);
@@ -63,13 +61,17 @@ fn about_records(evidence: &Evidence) -> Vec<Warning> {
     }
     let mut days: BTreeMap<Lack, Vec<Date>> = BTreeMap::new();
     for (day, lack) in &coverage.gaps {
-        if since_day <= day_of(*day) {
+        if since_day <= Day::from(*day) {
             days.entry(*lack).or_default().push(*day);
         }
     }
     all.extend(days.into_iter().map(|(lack, it)| Warning::Gap(lack, it)));
     let silent = coverage.silent.iter();
-    all.extend(silent.map(|(node, until)| Warning::SilentNode(*node, until.map(ms_of))));
+    all.extend(
+        silent.map(|(node, until)| {
+            Warning::SilentNode(*node, until.map(|it| Timestamp::from(it).ms()))
+        }),
+    );
     all
 }
 
@@ -95,7 +97,7 @@ fn about_uses(targets: &Targets, evidence: &Evidence) -> Vec<Warning> {
         if target.first.is_some_and(|first| first.time_ms < since_ms) {
             older.push(target.about.name());
         }
-        if (evidence.downloads.unrecorded_use_ms(place, since_ms)).is_some() {
+        if evidence.downloads.unrecorded_use_ms(place, since_ms).is_some() {
             unrecorded.push(target.about.name());
         }
     }

@@ -82,7 +82,7 @@ fn versions(
     let tagged = package.dist_tags.get("latest").filter(is_usable);
     let default = tagged.map(String::as_str).or(choices.newest());
 
-    let available = (package.versions.iter()).filter(|(_, it)| it.mark != Mark::Removed);
+    let available = package.versions.iter().filter(|(_, it)| it.mark != Mark::Removed);
     let candidates = available.map(|(name, version)| Candidate {
         release: UsedRelease {
             name: name.clone(),
@@ -105,7 +105,7 @@ fn manifests(
     let mut candidates = Vec::new();
     for TaggedManifest { stored, tags } in cluster.image_inventory(image)?.manifests.into_values() {
         let (manifest, has_tags) = (stored.manifest, !tags.is_empty());
-        let own_tags = (tags.into_iter()).filter(|(tag, _)| subject_of(tag.as_str()).is_none());
+        let own_tags = tags.into_iter().filter(|(tag, _)| subject_of(tag.as_str()).is_none());
         let last_tag = own_tags.max_by_key(|(_, known)| known.set_at_ms);
         let belongs = has_tags || stored.indexes > 0 || manifest.subject.is_some();
         let (name, is_container) =

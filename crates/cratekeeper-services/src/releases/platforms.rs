@@ -4,9 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::RELEASES_PER_COMMAND_MAX;
-use cratekeeper_domain::{
-    ArtifactKind, ContentDigest, ImageManifest, ImageName, Rejection, RejectionKind, shown,
-};
+use cratekeeper_domain::{ArtifactKind, ContentDigest, ImageManifest, ImageName, Rejection, shown};
 use cratekeeper_formats::image::contents::Manifest;
 use cratekeeper_store::{Store, StoreError};
 use futures::TryStreamExt;
@@ -41,7 +39,7 @@ pub async fn platforms<E: From<ReadError> + From<StoreError> + From<Rejection>>(
             let sentence = format!(
                 "the index has too many manifests: maximum {RELEASES_PER_COMMAND_MAX}. Name the digest of one platform"
             );
-            return Err(Rejection::new(RejectionKind::Invalid, sentence).into());
+            return Err(Rejection::invalid(sentence).into());
         }
 
         let manifest = cluster.image_manifest(image, &digest)?.map(|it| it.manifest);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use cratekeeper_api::{NewlyRefused, Recall, RecallQuestion, ReplayReport};
 use cratekeeper_domain::page_address::version_page;
+use cratekeeper_domain::words::and_more;
 use cratekeeper_domain::{Access, PackageId};
 use parking_lot::Mutex;
 use serde::Serialize;
@@ -150,14 +151,10 @@ impl Found {
     }
 
     fn lines(&self) -> Vec<Line> {
-        let more = |total: u64, named: usize| match total - named as u64 {
-            0 => String::new(),
-            others => format!(" and {others} more"),
-        };
         let mut lines = Vec::new();
         let projects = &self.projects[..self.projects.len().min(NAMED_MAX)];
         if !projects.is_empty() {
-            let others = more(self.projects_total as u64, projects.len());
+            let others = and_more("", self.projects_total - projects.len());
             lines.push(Line {
                 links: Vec::new(),
                 text: format!("Projects: {}{others}", shortened(&projects.join(", "))),
@@ -170,7 +167,7 @@ impl Found {
                 .map(|it| Link { text: format!("{} {}", it.id, it.version), url: it.url.clone() }),
         );
         if !links.is_empty() {
-            let others = more(self.releases_total, links.len());
+            let others = and_more("", self.releases_total as usize - links.len());
             let text = format!("{others} built with a refused version");
             lines.push(Line { links, text });
         }

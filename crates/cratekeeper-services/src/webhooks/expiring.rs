@@ -2,9 +2,9 @@
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::page_address::package_page;
-use cratekeeper_domain::{ContentDigest, PackageId, RecordedEvent, ScheduledDeletion};
+use cratekeeper_domain::words::and_more;
+use cratekeeper_domain::{ContentDigest, Day, PackageId, RecordedEvent, ScheduledDeletion};
 use cratekeeper_formats::image::attached::subject_of;
-use cratekeeper_formats::retention::date;
 use serde::Serialize;
 
 use super::chat::{Line, Link};
@@ -20,7 +20,7 @@ pub(super) struct ExpiringData {
     versions: Vec<String>,
     total: usize,
     rule: String,
-    delete_on: String,
+    delete_on: Day,
     url: String,
     sequence: u64,
 }
@@ -47,7 +47,7 @@ impl ExpiringData {
             total: versions.len(),
             versions: versions.into_iter().take(VERSIONS_MAX).collect(),
             rule: deletion.rule.clone(),
-            delete_on: date(deletion.delete_on),
+            delete_on: Day(deletion.delete_on),
             url: format!("{}{}?tab=storage", app.settings.public_url, package_page(&id)),
             sequence: recorded.sequence,
         }))
@@ -55,10 +55,7 @@ impl ExpiringData {
 
     pub(super) fn line(&self) -> Line {
         let ExpiringData { name, versions, rule, delete_on, .. } = self;
-        let named = match self.total - 1 {
-            0 => format!("{name} {}", versions[0]),
-            others => format!("{name} {} and {others} more", versions[0]),
-        };
+        let named = and_more(format!("{name} {}", versions[0]), self.total - 1);
         Line {
             links: vec![Link { text: named, url: self.url.clone() }],
             text: format!(

@@ -2,6 +2,7 @@
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::page_address::package_page;
+use cratekeeper_domain::words::and_more;
 use cratekeeper_domain::{Access, FindingsEvent, PackageId, ReportSubject};
 use serde::Serialize;
 
@@ -82,10 +83,7 @@ impl FindingsData {
             }
             None => ("New vulnerabilities", " with a high severity found".to_owned()),
         };
-        let others = match self.total - self.packages.len() {
-            0 => String::new(),
-            others => format!(" and {others} more"),
-        };
+        let others = and_more("", self.total - self.packages.len());
         let packages = self.packages.iter().map(|it| link(&it.name, &it.url));
         vec![
             Line { links: vec![link(title, &self.url)], text },

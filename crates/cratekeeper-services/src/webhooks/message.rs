@@ -8,9 +8,8 @@ use std::iter;
 use std::sync::Arc;
 
 use cratekeeper_base::random_bytes;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Access, Event, PackageEvent, RecordedEvent};
+use cratekeeper_domain::{Access, Event, PackageEvent, RecordedEvent, Timestamp};
 use omissions::is_part_of_another;
 use package::PackageData;
 use refusal::RefusedData;
@@ -47,7 +46,7 @@ enum Data {
 struct JsonBody<'a> {
     #[serde(rename = "type")]
     kind: &'static str,
-    timestamp: String,
+    timestamp: Timestamp,
     data: &'a Data,
 }
 
@@ -119,7 +118,7 @@ impl Message {
             MessageFormat::Standard => {
                 let payload = JsonBody {
                     kind: self.kind.as_str(),
-                    timestamp: rfc3339(self.time_ms),
+                    timestamp: Timestamp(self.time_ms),
                     data: &self.data,
                 };
                 serde_json::to_string(&payload).expect("plain data can always be serialized")

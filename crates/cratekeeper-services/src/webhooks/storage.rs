@@ -1,8 +1,9 @@
 //! Messages about runs of the retention rules, and about quotas. They have only sums, because a receiver may not know each package or rule.
 
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Event, QuotaLevel, RecordedEvent, StorageEvent, TeamName, format_size};
-use cratekeeper_formats::retention::date;
+use cratekeeper_domain::{
+    Day, Event, QuotaLevel, RecordedEvent, StorageEvent, TeamName, format_size,
+};
 use serde::Serialize;
 
 use super::chat::{Line, Link};
@@ -30,7 +31,7 @@ enum Sums {
         expired: u64,
         scheduled: u64,
         scheduled_bytes: u64,
-        delete_on: Option<String>,
+        delete_on: Option<Day>,
     },
     Quota {
         team: String,
@@ -58,7 +59,7 @@ impl StorageData {
                     expired: summary.expired,
                     scheduled: summary.scheduled,
                     scheduled_bytes: summary.scheduled_bytes,
-                    delete_on: (summary.scheduled > 0).then(|| date(summary.delete_on)),
+                    delete_on: (summary.scheduled > 0).then_some(Day(summary.delete_on)),
                 };
                 (sums, String::new())
             }
@@ -160,7 +161,7 @@ mod tests {
             expired: 0,
             scheduled,
             scheduled_bytes: 5 << 29,
-            delete_on: (scheduled > 0).then(|| "2026-11-29".to_owned()),
+            delete_on: (scheduled > 0).then(|| "2026-11-29".parse().unwrap()),
         };
         let quota = |used_bytes| Sums::Quota {
             team: "web".to_owned(),

@@ -8,9 +8,8 @@ use cratekeeper_api::ReleaseVerdict;
 use cratekeeper_api::audit_overview::{
     AuditOverview, OverviewFinding, OverviewGap, PackageOverview, ReleaseCounts,
 };
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Format, Owner, PackageId, Severity};
+use cratekeeper_domain::{Format, Owner, PackageId, Severity, Timestamp};
 use cratekeeper_formats::sbom::Component;
 
 use super::Verdicts;
@@ -106,7 +105,7 @@ impl Verdicts {
             packages: rows.into_iter().take(PACKAGES_MAX).map(|(_, row)| row).collect(),
             releases: sums,
             gaps: gaps.into_iter().flatten().map(str::to_owned).collect(),
-            as_of: rfc3339(self.survey.basis.as_of_ms),
+            as_of: Timestamp(self.survey.basis.as_of_ms),
         })
     }
 

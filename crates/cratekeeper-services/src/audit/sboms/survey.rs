@@ -288,7 +288,7 @@ impl Survey {
 
     pub(super) fn has_current_advisories(&self, app: &App) -> bool {
         advisories_and_policy(app).is_ok_and(|now| self.basis.examined_with == Some(now))
-            && (self.sections.iter()).all(|(section, state)| state_of(app, *section) == *state)
+            && self.sections.iter().all(|(section, state)| state_of(app, *section) == *state)
     }
 }
 

@@ -71,7 +71,7 @@ fn follow(app: &App, after: u64, last: u64) -> Result<(), ReadError> {
             }
             (StreamId::Public(id), _) => drop(changed.insert(id)),
             (StreamId::Use(krate, _), Event::Use(UseEvent::VersionUsed { checksum, .. })) => {
-                (index.write()).add_tarball(&krate, checksum, recorded.time_ms);
+                index.write().add_tarball(&krate, checksum, recorded.time_ms);
             }
             _ => {}
         }
@@ -79,7 +79,7 @@ fn follow(app: &App, after: u64, last: u64) -> Result<(), ReadError> {
 
     for id in changed {
         let read = app.cluster.public_package(&id)?;
-        (index.write()).replace_files(&id, &read.package, read.sequence);
+        index.write().replace_files(&id, &read.package, read.sequence);
     }
     Ok(())
 }

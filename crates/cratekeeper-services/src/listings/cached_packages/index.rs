@@ -5,12 +5,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use cratekeeper_api::{CachedPackage, CachedPackageList, CachedPackageOrder, CachedPackageQuery};
-use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    Checksum, Pattern, PublicFile, PublicId, PublicPackage, UpstreamCrateId, UpstreamName,
-    Visibility,
+    Checksum, Day, Pattern, PublicFile, PublicId, PublicPackage, Timestamp, UpstreamCrateId,
+    UpstreamName, Visibility,
 };
-use time::{Date, OffsetDateTime};
 
 /// Something that clients get from a mirror.
 #[derive(Debug, Clone)]
@@ -217,9 +215,8 @@ impl Index {
     }
 
     /// Notes a download of `UPSTREAM/NAME`.
-    pub(super) fn add_download(&mut self, key: &str, day: Date) {
-        let day_ms = cratekeeper_downloads::milliseconds(day.midnight().assume_utc());
-        self.change(key, |entry| entry.used_ms = entry.used_ms.max(day_ms));
+    pub(super) fn add_download(&mut self, key: &str, day: Day) {
+        self.change(key, |entry| entry.used_ms = entry.used_ms.max(day.start().ms()));
     }
 
     /// Adds the package if it is new.
@@ -279,14 +276,12 @@ impl Entry {
     }
 
     fn to_api(&self) -> CachedPackage {
-        let days = time::Duration::days((self.used_ms / DAY_MS).cast_signed());
-        let day = OffsetDateTime::UNIX_EPOCH.date().saturating_add(days);
         CachedPackage {
             upstream: self.id.upstream().to_string(),
             name: self.id.name().to_owned(),
             bytes: self.bytes,
             files: self.files,
-            last_used: day.to_string(),
+            last_used: Timestamp(self.used_ms).day(),
         }
     }
 }
@@ -295,8 +290,8 @@ impl Entry {
 mod tests {
     use std::convert::Infallible;
 
+    use cratekeeper_domain::limits::DAY_MS;
     use cratekeeper_domain::{FetchedFile, ObjectId};
-    use time::Month;
 
     use super::*;
 
@@ -345,8 +340,7 @@ mod tests {
         let (mut index, mut query) = (sample(), CachedPackageQuery::default());
         insta::assert_snapshot!(list(&index, &query, 2, ""), @"cleaned 0 1970-01-05; json5 40 1970-01-04; total 3, more true");
 
-        let day = Date::from_calendar_date(1970, Month::February, 1).unwrap();
-        index.add_download("npm/JSONStream", day);
+        index.add_download("npm/JSONStream", "1970-02-01".parse().unwrap());
         insta::assert_snapshot!(list(&index, &query, 1, ""), @"JSONStream 50 1970-02-01; total 3, more true");
 
         query.sort = Some(CachedPackageOrder::Size);

@@ -45,7 +45,7 @@ impl RecordReader {
 
         change(app, move |index| {
             for (key, day) in downloads {
-                index.add_download(&key, day);
+                index.add_download(&key, day.into());
             }
         })
         .await?;

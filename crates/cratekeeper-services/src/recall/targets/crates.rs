@@ -23,12 +23,12 @@ pub(super) fn find(
     let listed =
         verdicts.map_or_else(Vec::new, |it| CrateVerdicts::new(id, it, &policy, now_ms).versions);
     let about = policy.about(id);
-    let is_all_malware = !listed.is_empty()
-        && (listed.iter()).all(|it| about.is_malicious(&it.recorded.line.version));
+    let is_all_malware =
+        !listed.is_empty() && listed.iter().all(|it| about.is_malicious(&it.recorded.line.version));
     let of_version = |asked: &VersionFilter| {
         let known = listed.iter().find(|it| {
             let version = it.recorded.line.version.to_string();
-            (asked.as_deref()).is_none_or(|typed| is_same_version(Format::Crate, typed, &version))
+            asked.as_deref().is_none_or(|typed| is_same_version(Format::Crate, typed, &version))
         });
         let spelled = asked.as_ref().and(known);
         let spelling = spelled.map(|it| it.recorded.line.version.to_string());

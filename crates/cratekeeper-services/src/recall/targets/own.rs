@@ -78,7 +78,7 @@ fn add_image(
         Ok(tag) => (cluster.image_tag(image, &tag)?).or(cluster.removed_image_tag(image, &tag)?),
         Err(_) => None,
     };
-    let Some(digest) = (tagged.map(|it| it.digest)).or(ContentDigest::parse(typed).ok()) else {
+    let Some(digest) = tagged.map(|it| it.digest).or(ContentDigest::parse(typed).ok()) else {
         return Ok(());
     };
     let mut digests = vec![digest];

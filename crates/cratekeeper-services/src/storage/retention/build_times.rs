@@ -2,8 +2,7 @@
 
 use anyhow::Context;
 use cratekeeper_base::SizedCache;
-use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::{ContentDigest, ImageName, PackageId};
+use cratekeeper_domain::{ContentDigest, ImageName, PackageId, parse_rfc3339};
 use cratekeeper_formats::image::contents::Manifest;
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use cratekeeper_store::StoreError;

@@ -9,17 +9,15 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use cratekeeper_base::on_own_thread;
-use cratekeeper_base::timestamp::parse_rfc3339;
 use cratekeeper_cluster::ExecuteError;
 use cratekeeper_domain::limits::{
     RELEASES_PER_COMMAND_MAX, REMOVALS_PER_DAY_MAX, RESTORABLE_DAYS_MIN,
 };
 use cratekeeper_domain::{
-    Actor, Command, DueRelease, Format, PackageId, RejectionKind, ReleaseChange, RuleSummary,
+    Actor, Command, Day, DueRelease, Format, PackageId, RejectionKind, ReleaseChange, RuleSummary,
     RunSummary, StorageCommand, day_of,
 };
 use cratekeeper_downloads::LastUses;
-use cratekeeper_formats::retention::date;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, sleep};
@@ -105,7 +103,7 @@ pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
             unmarked = summary.restored,
             postponed = summary.postponed,
             "finished the retention run of {}",
-            date(today)
+            Day(today)
         );
         Ok(())
     };
@@ -303,10 +301,10 @@ impl<'a> DailyRun<'a> {
         if let Some(missing) = collected.missing.first() {
             bail!("node {} does not report its last downloads", missing.node);
         }
-        let days = collected.versions.into_iter().map(|(release, day)| {
-            let time_ms = parse_rfc3339(&format!("{day}T00:00:00Z"));
-            (release, time_ms.map_or(self.summary.day, day_of))
-        });
+        let days = collected
+            .versions
+            .into_iter()
+            .map(|(release, day)| (release, day.parse().map_or(self.summary.day, |Day(day)| day)));
         Ok(days.collect())
     }
 

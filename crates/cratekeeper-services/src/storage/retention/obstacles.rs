@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::{NOTICE_DAYS, RESTORABLE_DAYS_MIN};
-use cratekeeper_domain::{Feature, Storage, day_of, utc_date};
+use cratekeeper_domain::{Day, Feature, Storage, Timestamp, day_of};
 use cratekeeper_downloads::LastUses;
-use cratekeeper_formats::retention::{date, first_day_unused};
+use cratekeeper_formats::retention::first_day_unused;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
@@ -37,7 +37,7 @@ pub fn obstacles(app: &Arc<App>) -> BoxFuture<'_, Result<Vec<Obstacle>, ReadErro
         }
 
         let uses = app.downloads.recording(cluster);
-        let unknown = (uses.unknown)
+        let unknown = uses.unknown
             .map(|why| format!("Nothing is removed while downloads are not known: {why}."));
         let failure = app.storage.retention.failure.lock().clone();
         let failed = failure
@@ -72,7 +72,7 @@ fn waits(storage: &Storage, uses: &LastUses, waiting_days: u32) -> Vec<Obstacle>
         |rule| first_day_unused(uses.known_since, rule, &uses.pauses).saturating_add(waiting_days);
     let waiting = Vec::from_iter(rules.iter().filter(|rule| uses.today < first_day(*rule)));
     if let Some(next) = waiting.iter().min_by_key(|it| it.unused_days) {
-        let (since, gap) = (date(uses.known_since), uses.gap);
+        let (since, gap) = (Day(uses.known_since), uses.gap);
         let effect = if waiting.len() == rules.len() {
             "no rule removes anything yet".to_owned()
         } else {
@@ -85,14 +85,14 @@ fn waits(storage: &Storage, uses: &LastUses, waiting_days: u32) -> Vec<Obstacle>
         });
     }
     if uses.known_since < uses.running_since() {
-        let (started, days) = (date(uses.running_since()), RESTORABLE_DAYS_MIN);
+        let (started, days) = (Day(uses.running_since()), RESTORABLE_DAYS_MIN);
         found.push(Obstacle {
             reason: format!("The registry was off until {started}. Nothing is marked or deleted until it has run for {days} days."),
             until: Some(uses.running_since().saturating_add(days)),
         });
     }
     if let Some(last) = storage.rule_sets.last() {
-        let (changed, days) = (utc_date(last.applied_at_ms), NOTICE_DAYS + waiting_days);
+        let (changed, days) = (Timestamp(last.applied_at_ms).day(), NOTICE_DAYS + waiting_days);
         found.push(Obstacle {
             reason: format!("The rules were applied on {changed}. New and changed rules delete nothing for {days} days."),
             until: Some(notice_ends(last.applied_at_ms) + waiting_days),

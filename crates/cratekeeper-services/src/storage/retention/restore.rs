@@ -69,7 +69,9 @@ pub fn find_release(
 
     let package = cluster.package_inventory(id)?;
     let mut versions = package.versions.keys();
-    let meant = (package.versions.get_key_value(reference))
+    let meant = package
+        .versions
+        .get_key_value(reference)
         .map(|(exact, _)| exact)
         .or_else(|| versions.find(|it| names_version(id.format(), reference, it)));
     Ok(Some(meant.map_or(reference, String::as_str).to_owned()))
@@ -107,7 +109,7 @@ pub(super) async fn unhide_all(app: &App) -> anyhow::Result<()> {
 fn retired_spellings(id: &PackageId, package: &Package, version: &str) -> Vec<String> {
     let format = id.format();
     let number = without_platform(format, version);
-    let retired = (package.versions.iter()).filter(|(_, known)| known.retirement.is_some());
+    let retired = package.versions.iter().filter(|(_, known)| known.retirement.is_some());
     let texts = retired.map(|(text, _)| text);
     let same = texts.filter(|it| is_same_version(format, number, without_platform(format, it)));
     same.cloned().collect()

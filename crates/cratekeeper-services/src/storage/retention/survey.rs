@@ -276,7 +276,7 @@ impl<'a> Pass<'a> {
 
     /// Adds up the versions of a file package that still go, now that their dependents are known.
     fn add_postponed(&mut self, id: PackageId, units: Vec<LeavingUnit>) {
-        let mut departures = (self.work.versions.remove(&id).unwrap_or_default()).into_iter();
+        let mut departures = self.work.versions.remove(&id).unwrap_or_default().into_iter();
         let (mut due, mut held) = (Vec::new(), Vec::new());
         for unit in units {
             let mut deadline = unit.deadline;

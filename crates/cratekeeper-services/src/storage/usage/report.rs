@@ -7,9 +7,8 @@ use std::sync::Arc;
 use cratekeeper_api::{self as api, NO_TEAM, StoreTotal, UsageDay, UsageLine};
 use cratekeeper_base::run_in_place;
 use cratekeeper_cluster::{ByteHistory, MirrorUsage, PackageUsage, ReadError};
-use cratekeeper_domain::{Format, Pattern, TeamName, Visibility, day_of, start_of_day, utc_date};
+use cratekeeper_domain::{Day, Format, Pattern, TeamName, Visibility, day_of};
 use cratekeeper_downloads::LastUses;
-use cratekeeper_formats::retention::date;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
@@ -136,7 +135,7 @@ fn about_unused(app: &App, today: u32) -> Option<String> {
     let LastUses { known_since, gap, .. } = app.downloads.recording(&app.cluster);
     let first_day = known_since.saturating_add(UNUSED_DAYS + 1);
     (today < first_day).then(|| {
-        let (first, since) = (date(first_day), date(known_since));
+        let (first, since) = (Day(first_day), Day(known_since));
         format!("Nothing counts as unused before {first}. Everything counts as used on {since}, because {gap}.")
     })
 }
@@ -202,7 +201,7 @@ impl<'a> Sums<'a> {
 
     fn add_package(&mut self, package: &PackageUsage, team: Option<&str>) {
         let (id, bytes) = (&package.id, package.history.now());
-        let planned = (self.forecast).map(|it| it.packages.get(id).copied().unwrap_or_default());
+        let planned = self.forecast.map(|it| it.packages.get(id).copied().unwrap_or_default());
         // The forecast can be older than the last removal.
         let line = UsageLine {
             name: id.to_string(),
@@ -236,8 +235,7 @@ impl<'a> Sums<'a> {
         let before_the_first = self.days.iter().take_while(|(_, bytes)| *bytes == 0).count();
         let first = before_the_first.min(self.days.len().saturating_sub(GROWTH_DAYS as usize));
         let days = self.days[first.saturating_sub(1)..].iter();
-        let dated =
-            days.map(|(day, bytes)| UsageDay { date: utc_date(start_of_day(*day)), bytes: *bytes });
+        let dated = days.map(|(day, bytes)| UsageDay { date: Day(*day), bytes: *bytes });
 
         let mut packages = largest_first(self.packages);
         let package_count = packages.len() as u64;

@@ -2,6 +2,7 @@
 
 use cratekeeper_api::mirrored::denied_target;
 use cratekeeper_domain::RecordedEvent;
+use cratekeeper_domain::words::and_more;
 use serde::Serialize;
 
 use super::author;
@@ -76,8 +77,7 @@ impl RefusedVersion {
             // Only the last 90 days have names.
             _ if named.is_empty() && self.is_public => "unknown clients".to_owned(),
             _ if named.is_empty() => "clients without a token".to_owned(),
-            0 => named.join(", "),
-            others => format!("{} and {others} more", named.join(", ")),
+            others => and_more(named.join(", "), others),
         }
     }
 }
