@@ -3,8 +3,9 @@
 use std::str::FromStr;
 
 use cratekeeper_domain::format::plain::{UNDATED, date_of_version};
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{
-    Condition, ContentDigest, Format, Pattern, Rejection, RejectionKind, shown, split_at_colon,
+    Condition, ContentDigest, Format, Pattern, Rejection, shown, split_at_colon,
 };
 
 use crate::{Conditions, Rule, UpstreamList};
@@ -92,7 +93,7 @@ impl MirroredSelector {
                 "nothing was denied: expected a version such as `1.2.3` in `{}`, and no tag or range. Without `@` and a version, all versions are denied",
                 shown(&self.text)
             );
-            return Err(Rejection::new(RejectionKind::Invalid, sentence));
+            return invalid(sentence);
         }
         Ok(Rule {
             name: self.denial_name(),

@@ -1,10 +1,10 @@
 //! The policy as people read and write it: in `policy.toml`, in the API, and in the history.
 
 use cratekeeper_domain::limits::DAY_MS;
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{
     AdvisoryPattern, Condition, Day, Effect, Format, Pattern, Policy, PythonRange, PythonVersion,
-    Rejection, RejectionKind, Requirement, Rule, Severity, Timestamp, UpstreamName, VersionRange,
-    parse_rfc3339,
+    Rejection, Requirement, Rule, Severity, Timestamp, UpstreamName, VersionRange, parse_rfc3339,
 };
 
 use crate::{self as api, Conditions};
@@ -96,7 +96,7 @@ fn parse_fields(rule: &api::Rule) -> Result<Rule, Rejection> {
         (None, Some(conditions), None) => (Effect::Deny, conditions),
         (None, None, Some(conditions)) => (Effect::Allow, conditions),
         _ => {
-            return Err(invalid("it needs exactly one of `hide`, `deny` and `allow`"));
+            return invalid("it needs exactly one of `hide`, `deny` and `allow`");
         }
     };
 
@@ -169,9 +169,9 @@ fn must_negate_nothing(allowed: &Conditions) -> Result<(), Rejection> {
         ("provenance_dropped", allowed.provenance_dropped, !is_about_crates),
     ] {
         if value == Some(false) && matters && exact.is_none() {
-            return Err(invalid(format!(
+            return invalid(format!(
                 "`{name}` can only be `true` here. Leave it out to allow all versions, and refuse the unwanted ones in another rule with `{name} = true`"
-            )));
+            ));
         }
     }
     Ok(())
@@ -190,9 +190,9 @@ fn must_have_operator(allowed: &Conditions) -> Result<(), Rejection> {
         is_wider && numbers.chars().all(|it| it.is_ascii_digit() || it == '.')
     };
     match requirement.split(',').map(str::trim).find(is_bare) {
-        Some(bare) => Err(invalid(format!(
+        Some(bare) => invalid(format!(
             "ambiguous version `{bare}`: write `={bare}` for only this one, or `^{bare}` to include later compatible versions"
-        ))),
+        )),
         None => Ok(()),
     }
 }
@@ -214,15 +214,11 @@ fn parse_version(text: &str, package: Option<&str>) -> Result<Condition, Rejecti
     }
     match Requirement::parse(text) {
         Ok(requirement) => Ok(Condition::Version(requirement)),
-        Err(_) if package.is_none() && PythonRange::parse(text).is_ok() => Err(invalid(format!(
+        Err(_) if package.is_none() && PythonRange::parse(text).is_ok() => invalid(format!(
             "`{text}` is a range of Python versions, so the rule must name Python packages; add `package = \"pypi:*\"`"
-        ))),
+        )),
         Err(rejection) => exact.ok_or(rejection),
     }
-}
-
-fn invalid(sentence: impl Into<String>) -> Rejection {
-    Rejection::new(RejectionKind::Invalid, sentence)
 }
 
 /// Formats an age like `12h`.
@@ -244,7 +240,9 @@ pub fn parse_age(text: &str) -> Result<u64, Rejection> {
         let number: u64 = digits.trim_end().parse().ok()?;
         number.checked_mul(*unit_ms).filter(|age_ms| *age_ms > 0)
     });
-    parsed.ok_or_else(|| invalid(format!("invalid age {text:?}: expected `1d`, `12h` or `2w`")))
+    parsed.ok_or_else(|| {
+        Rejection::invalid(format!("invalid age {text:?}: expected `1d`, `12h` or `2w`"))
+    })
 }
 
 fn parse_end(text: &str) -> Result<u64, Rejection> {
@@ -252,7 +250,9 @@ fn parse_end(text: &str) -> Result<u64, Rejection> {
         return Ok(day.plus(1).start().ms());
     }
     parse_rfc3339(text).ok_or_else(|| {
-        invalid(format!("invalid end {text:?}: expected `2027-03-01` or `2027-03-01T12:00:00Z`"))
+        Rejection::invalid(format!(
+            "invalid end {text:?}: expected `2027-03-01` or `2027-03-01T12:00:00Z`"
+        ))
     })
 }
 

@@ -1,7 +1,7 @@
 //! Retention rules, their last run, and what new ones would remove.
 
 use cratekeeper_domain::{
-    self as domain, Day, Login, Pattern, Rejection, RejectionKind, Timestamp, VersionSelection,
+    self as domain, Day, Login, Pattern, Rejection, Timestamp, VersionSelection,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -151,7 +151,7 @@ impl RetentionRules {
         parsed.check().map_err(|mistake| {
             let place = mistake.rule.map(|index| format!("rule {}: ", index + 1));
             let sentence = place.unwrap_or_default() + &mistake.sentence;
-            Rejection::new(RejectionKind::Invalid, sentence)
+            Rejection::invalid(sentence)
         })?;
         Ok(parsed)
     }

@@ -39,7 +39,7 @@ use crate::command::{
 };
 use crate::event::{Actor, Event, PolicyEvent};
 use crate::name::{PackageId, StreamId};
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::Rejection;
 use crate::state::View;
 use caller::Caller;
 
@@ -246,16 +246,4 @@ fn decide_account(
     };
     let (login, events) = (command.login(), events?.into_iter());
     Ok(events.map(|event| event.in_stream(login)).collect())
-}
-
-fn missing<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(RejectionKind::Missing, sentence))
-}
-
-fn conflict<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(RejectionKind::Conflict, sentence))
-}
-
-fn forbidden<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(RejectionKind::Forbidden, sentence))
 }

@@ -1,7 +1,7 @@
 //! Feature levels: what a cluster may do only once all its nodes support it. The level is stored in the history and only rises.
 //! Until it rises, old and new releases can run together, and a node can return to the old release.
 
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::Rejection;
 
 /// A level and what it allows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -282,13 +282,10 @@ impl Feature {
         if self.level <= level {
             return Ok(());
         }
-        Err(Rejection::new(
-            RejectionKind::NotYet,
-            format!(
-                "{} feature level {}, and the cluster is at level {level}; upgrade all nodes, and remove `cluster.feature_level_max`",
-                self.needs, self.level,
-            ),
-        ))
+        Err(Rejection::not_yet(format!(
+            "{} feature level {}, and the cluster is at level {level}; upgrade all nodes, and remove `cluster.feature_level_max`",
+            self.needs, self.level,
+        )))
     }
 }
 

@@ -18,7 +18,7 @@ mod name;
 mod package;
 pub mod page_address;
 mod recall;
-mod rejection;
+pub mod rejection;
 mod retention;
 mod search;
 mod size;

@@ -85,15 +85,35 @@ pub fn reject_versions(rejected: &[(String, Rejection)]) -> Result<(), Rejection
     let Some((_, first)) = rejected.first() else {
         return Ok(());
     };
-    let lines = rejected.iter();
-    let lines = lines.map(|(version, rejection)| format!("{version}: {rejection}"));
-    let lines: Vec<String> = lines.collect();
+    let lines: Vec<String> =
+        rejected.iter().map(|(version, rejection)| format!("{version}: {rejection}")).collect();
     Err(Rejection::new(first.kind, lines.join("\n")))
 }
 
-/// Returns a rejection of the most common kind.
-pub(crate) fn invalid<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(RejectionKind::Invalid, sentence))
+// Parsers and decisions reject in hundreds of places. They write `invalid(…)` for `Err(Rejection::invalid(…))`.
+
+pub fn invalid<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
+    Err(Rejection::invalid(sentence))
+}
+
+pub fn too_large<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
+    Err(Rejection::too_large(sentence))
+}
+
+pub(crate) fn unauthenticated<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
+    Err(Rejection::unauthenticated(sentence))
+}
+
+pub(crate) fn forbidden<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
+    Err(Rejection::forbidden(sentence))
+}
+
+pub(crate) fn missing<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
+    Err(Rejection::missing(sentence))
+}
+
+pub(crate) fn conflict<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
+    Err(Rejection::conflict(sentence))
 }
 
 /// Prepares a value from outside for an error message: escapes control characters and truncates long text.

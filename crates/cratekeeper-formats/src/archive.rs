@@ -8,7 +8,8 @@ pub(crate) mod test_archives;
 pub mod zip;
 
 use cratekeeper_domain::limits::{UNPACKED_BYTES_MAX, UNPACKED_FACTOR};
-use cratekeeper_domain::{Rejection, RejectionKind, shown};
+use cratekeeper_domain::rejection::too_large;
+use cratekeeper_domain::{Rejection, shown};
 
 /// How an archive has come to this registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,14 +24,6 @@ pub fn unpacked_bytes_max(archive_bytes: u64) -> u64 {
     UNPACKED_BYTES_MAX.max(archive_bytes.saturating_mul(UNPACKED_FACTOR))
 }
 
-pub(crate) fn invalid<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(RejectionKind::Invalid, sentence))
-}
-
-pub(crate) fn too_large<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(RejectionKind::TooLarge, sentence))
-}
-
 fn unpacks_to_too_much<T>(bytes_max: u64) -> Result<T, Rejection> {
     too_large(format!("the archive is too large: it unpacks to more than {bytes_max} bytes"))
 }
@@ -39,5 +32,5 @@ fn unpacks_to_too_much<T>(bytes_max: u64) -> Result<T, Rejection> {
 pub(crate) fn corrupt(error: &dyn std::fmt::Display) -> Rejection {
     let error = shown(&error.to_string());
     let sentence = format!("the archive is corrupt, or not what its name says ({error})");
-    Rejection::new(RejectionKind::Invalid, sentence)
+    Rejection::invalid(sentence)
 }

@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use std::io::{Read, Seek, SeekFrom};
 
 use cratekeeper_domain::limits::{FILE_NAME_CHARS_MAX, VERSION_CHARS_MAX};
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Format, PackageId, PythonVersion, Rejection, shown};
 
-use crate::archive::invalid;
 use crate::package::{SmallFile, ValidatedFile};
 use crate::{gem, go, maven, npm, plain, pypi};
 

@@ -13,7 +13,8 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use cratekeeper_domain::{Format, Rejection, RejectionKind, shown};
+use cratekeeper_domain::rejection::invalid;
+use cratekeeper_domain::{Format, Rejection, shown};
 use url::Url;
 
 pub use self::pin::{Origin, Pin};
@@ -111,7 +112,7 @@ impl LockFile {
         };
         if !is_plain(name) || !is_plain(version) || !files.iter().all(|file| is_plain(file)) {
             let what = shown(&format!("{name} {version}"));
-            return Err(invalid(format!("`{what}` is not a name and a version")));
+            return invalid(format!("`{what}` is not a name and a version"));
         }
         self.packages.insert(LockedVersion {
             format,
@@ -153,11 +154,11 @@ impl LockFile {
             }
             let is_conflict = ["<<<<<<<", ">>>>>>>"].iter().any(|it| line.starts_with(it));
             if is_conflict {
-                return Err(invalid(format!("line {number} has a merge conflict")));
+                return invalid(format!("line {number} has a merge conflict"));
             }
             read(&mut file, line).ok_or_else(|| {
                 let found = shown(content);
-                invalid(format!("line {number} is `{found}`; expected {expected}"))
+                Rejection::invalid(format!("line {number} is `{found}`; expected {expected}"))
             })?;
         }
         Ok(file)
@@ -173,14 +174,10 @@ impl fmt::Display for LockedVersion {
     }
 }
 
-fn invalid(sentence: impl Into<String>) -> Rejection {
-    Rejection::new(RejectionKind::Invalid, sentence.into())
-}
-
 fn from_json<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, Rejection> {
     let problem = |error: serde_json::Error| {
         let (line, problem) = (error.line(), shown(&error.to_string()));
-        invalid(format!("line {line} is invalid: {problem}"))
+        Rejection::invalid(format!("line {line} is invalid: {problem}"))
     };
     serde_json::from_str(text).map_err(problem)
 }

@@ -21,7 +21,7 @@ pub mod tarball_url;
 
 pub(crate) use needs::needs;
 
-use cratekeeper_domain::{Format, PackageId, Rejection, RejectionKind, Version, shown};
+use cratekeeper_domain::{Format, PackageId, Rejection, Version, shown};
 
 /// Returns the ID of the package with this name.
 pub fn id(name: &str) -> Result<PackageId, Rejection> {
@@ -44,11 +44,7 @@ pub fn clean_version(text: &str) -> Result<String, Rejection> {
     Ok(Version::parse(plain)?.without_build().to_string())
 }
 
-fn invalid<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(RejectionKind::Invalid, sentence))
-}
-
 fn not_json(error: &serde_json::Error) -> Rejection {
     let sentence = format!("invalid request: {}", shown(&error.to_string()));
-    Rejection::new(RejectionKind::Invalid, sentence)
+    Rejection::invalid(sentence)
 }

@@ -12,7 +12,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_domain::{Ecosystem, Rejection, RejectionKind};
+use cratekeeper_domain::{Ecosystem, Rejection};
 
 pub use self::component::{Component, OperatingSystem};
 pub use self::document::{read, read_scan};
@@ -108,14 +108,14 @@ pub fn too_large() -> Rejection {
     let sentence = format!(
         "the SBOM is too large: maximum {mib} MiB. Leave out its files, as syft does with `--select-catalogers=-file`"
     );
-    Rejection::new(RejectionKind::TooLarge, sentence)
+    Rejection::too_large(sentence)
 }
 
 fn too_many(maximum: usize, things: &str) -> Rejection {
     let sentence = format!("the list of contents has too many {things}: maximum {maximum}");
-    Rejection::new(RejectionKind::TooLarge, sentence)
+    Rejection::too_large(sentence)
 }
 
 fn invalid(cause: impl std::fmt::Display) -> Rejection {
-    Rejection::new(RejectionKind::Invalid, format!("invalid SBOM: {cause}"))
+    Rejection::invalid(format!("invalid SBOM: {cause}"))
 }

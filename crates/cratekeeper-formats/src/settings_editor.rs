@@ -14,13 +14,13 @@ mod undo;
 mod yaml;
 
 use cratekeeper_domain::Rejection;
+use cratekeeper_domain::rejection::invalid;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 pub use syntax::Syntax;
 pub use undo::NamedUrls;
 
 use self::merge::OldLines;
-use self::syntax::invalid;
 use crate::client_settings::{Setting, Value};
 
 /// The text of a settings file, and the changes that were made to it.
@@ -172,10 +172,10 @@ impl Editor {
                 return Ok(disabled);
             }
         }
-        Err(invalid(format!(
+        invalid(format!(
             "its layout does not allow a safe change of `{}`",
             key.join(".").escape_debug()
-        )))
+        ))
     }
 
     /// Takes the text if it means the same as the current one, except that the key has this value.

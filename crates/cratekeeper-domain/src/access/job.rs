@@ -3,7 +3,7 @@
 use crate::access::claim::Claims;
 use crate::access::trusted_pipeline::sources_in;
 use crate::name::TrustId;
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::Rejection;
 
 /// A run of a CI system, or a Kubernetes pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,5 +39,5 @@ impl Job {
 
 pub(crate) fn job_has_ended() -> Rejection {
     let sentence = "the session of this job has ended; start the job again";
-    Rejection::new(RejectionKind::Unauthenticated, sentence)
+    Rejection::unauthenticated(sentence)
 }

@@ -3,7 +3,7 @@
 use sha2::{Digest, Sha256};
 
 use crate::name::{Pattern, SessionId};
-use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+use crate::rejection::{Rejection, invalid, shown, unauthenticated};
 
 /// SHA-256 of a token's text. Only this hash is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -43,12 +43,9 @@ impl TokenText {
                 return Ok(TokenText(text.to_owned()));
             }
         }
-        Err(Rejection::new(
-            RejectionKind::Unauthenticated,
-            format!(
-                "invalid token: tokens of this registry start with `{PREFIX}` and have {} characters; copy it again or ask an administrator for a new one",
-                PREFIX.len() + SECRET_CHARS + CHECK_CHARS,
-            ),
+        unauthenticated(format!(
+            "invalid token: tokens of this registry start with `{PREFIX}` and have {} characters; copy it again or ask an administrator for a new one",
+            PREFIX.len() + SECRET_CHARS + CHECK_CHARS,
         ))
     }
     /// Returns whether `text` contains a token anywhere, so that callers can avoid showing it.

@@ -1,11 +1,11 @@
 //! Administrators create, disable and enable accounts.
 
-use super::{Caller, Decision, conflict, forbidden, missing};
+use super::{Caller, Decision};
 use crate::access::Role;
 use crate::event::AccountEvent;
 use crate::limits::{ACCOUNT_NAME_CHARS_MAX, is_line};
 use crate::name::Login;
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, conflict, forbidden, invalid, missing};
 use crate::state::{Account, View};
 
 pub(super) fn create(

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, Decision, Settings, forbidden, missing};
+use super::{Caller, Decision, Settings};
 use crate::access::{Grant, Scope};
 use crate::audit::{Dismissal, FindingsReport};
 use crate::command::AuditCommand;
@@ -13,7 +13,7 @@ use crate::limits::{
     REPORTED_ADVISORIES_MAX, REPORTED_PACKAGES_MAX,
 };
 use crate::name::{Pattern, StreamId};
-use crate::rejection::{Rejection, invalid, shown};
+use crate::rejection::{Rejection, forbidden, invalid, missing, shown};
 use crate::state::{Audit, RecordedDismissal, View};
 use crate::withdrawal::validate_reason;
 

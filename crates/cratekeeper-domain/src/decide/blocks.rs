@@ -1,12 +1,12 @@
 //! Blocks of manifests. Unlike a yank, a block also stops those who have already chosen the image, so only administrators decide it.
 
 use super::ownership::existing;
-use super::{Caller, Decision, forbidden, missing};
+use super::{Caller, Decision};
 use crate::access::Scope;
 use crate::event::ImageEvent;
 use crate::image::ContentDigest;
 use crate::name::ImageName;
-use crate::rejection::Rejection;
+use crate::rejection::{Rejection, forbidden, missing};
 use crate::state::{ManifestBlock, View};
 use crate::withdrawal::validate_reason;
 

@@ -1,10 +1,10 @@
 //! The account that issued a command, how it has identified itself, and what it may do.
 
-use super::{Settings, forbidden};
+use super::Settings;
 use crate::access::{Grant, GrantSource, Role, Scope};
 use crate::event::Actor;
 use crate::name::{Login, SessionId};
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::{Rejection, forbidden};
 use crate::state::{Access, Account, Token, View};
 
 pub(super) struct Caller<'a> {
@@ -27,7 +27,7 @@ impl<'a> Caller<'a> {
         settings: &'a Settings,
         now_ms: u64,
     ) -> Result<Caller<'a>, Rejection> {
-        let unknown = |sentence: String| Rejection::new(RejectionKind::Unauthenticated, sentence);
+        let unknown = |sentence: String| Rejection::unauthenticated(sentence);
         let needs_account = || unknown("this needs an account; log in with a token".to_owned());
         let login = actor.login.as_ref().ok_or_else(needs_account)?;
         let known = view.account(login);

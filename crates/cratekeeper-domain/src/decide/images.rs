@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::blocks::{block, must_not_be_blocked, unblock};
 use super::new_names::{create, must_be_ours};
 use super::ownership::existing;
-use super::{Caller, Decision, conflict, forbidden, missing};
+use super::{Caller, Decision};
 use crate::access::Scope;
 use crate::command::{ImageChange, ImageCommand};
 use crate::event::{Event, ImageEvent};
@@ -13,7 +13,7 @@ use crate::feature_level::Feature;
 use crate::image::{ArtifactKind, ContentDigest, ImageManifest};
 use crate::limits::{TAGS_PER_REMOVAL_MAX, TAGS_PER_REQUEST_MAX};
 use crate::name::{ImageName, ObjectId, StreamId, Tag};
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, conflict, forbidden, invalid, missing};
 use crate::state::View;
 
 pub(super) fn decide(

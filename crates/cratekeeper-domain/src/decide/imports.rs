@@ -10,14 +10,14 @@ use super::ownership::{each_once, existing, must_be_usable};
 use super::packages::{
     check_file_count, check_limits, must_be_unique, must_fit, removed, same_file,
 };
-use super::{Caller, Decision, conflict};
+use super::{Caller, Decision};
 use crate::access::Scope;
 use crate::event::{Event, OwnershipEvent, PackageEvent, Upload};
 use crate::format::build_time_ms;
 use crate::limits::{IMPORT_JSON_BYTES_MAX, SNAPSHOT_BUILDS_MAX};
 use crate::name::{Owner, PackageId};
 use crate::package::{FileOrigin, Mark, PackageFile};
-use crate::rejection::{Rejection, invalid, shown};
+use crate::rejection::{Rejection, conflict, invalid, shown};
 use crate::state::{Package, PackageVersion, View};
 
 /// Without uploads, this tells whether the name is accepted, and who would own it.
@@ -232,7 +232,7 @@ impl<'a> Target<'a> {
         if is_replaced && self.id.is_snapshot(self.version) {
             return Ok(true);
         }
-        conflict(format!("{} exists with different content, and a file never changes", file.name))
+        Err(Rejection::other_content(&file.name, ", and a file never changes"))
     }
 
     /// Checks the limits of the package and the version.

@@ -1,13 +1,13 @@
 //! Founds the cluster, admits and removes nodes, and raises the feature level.
 
-use super::{Caller, Decision, Settings, conflict, forbidden, missing};
+use super::{Caller, Decision, Settings};
 use crate::access::{Role, Scope, TokenHash};
 use crate::command::{InstallationCommand, NewCluster};
 use crate::event::{AccessEvent, AccountEvent, Actor, Event, InstallationEvent};
 use crate::feature_level::{Feature, NEWEST_LEVEL};
 use crate::limits::INCARNATION_CHARS_MAX;
 use crate::name::{Login, StreamId, TokenId};
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, conflict, forbidden, invalid, missing};
 use crate::state::{Account, AdmittedNode, Installation, View};
 
 pub(super) fn decide(

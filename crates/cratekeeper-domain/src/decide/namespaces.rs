@@ -1,12 +1,12 @@
 //! Administrators decide who can create packages in a namespace.
 
-use super::{Caller, Decision, conflict, teams};
+use super::{Caller, Decision, teams};
 use crate::access::NameOwner;
 use crate::access::namespace::must_leave_public_names;
 use crate::event::AccessEvent;
 use crate::limits::NAMESPACES_MAX;
 use crate::name::{PackageId, Pattern};
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, conflict, invalid};
 use crate::state::{Access, View};
 
 pub(super) fn claim(

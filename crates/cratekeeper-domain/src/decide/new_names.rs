@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, conflict, forbidden};
+use super::Caller;
 use crate::access::{NameOwner, Namespace, Role, Scope};
 use crate::event::{Event, OwnershipEvent, PackageEvent};
 use crate::format::Format;
 use crate::name::{Owner, PackageId, Pattern, TeamName};
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, conflict, forbidden, invalid};
 use crate::state::neighbors::{ModuleAbove, Neighbor};
 use crate::state::{Account, Team, View};
 

@@ -1,16 +1,15 @@
 //! Which objects the events about file packages, documentation and lists of contents may name.
 
 use crate::name::ObjectId;
-use crate::rejection::{Rejection, RejectionKind, invalid};
+use crate::rejection::{Rejection, invalid};
 
 /// Checks the object of a file that an event will name. An object without an event is deleted later, so a node that was frozen in the middle of an
 /// upload must not add it then. A file by checksum is never deleted, and its upload may have begun before the feature level rose.
 pub(super) fn must_be_new(object: Option<ObjectId>, now_ms: u64) -> Result<(), Rejection> {
     match object {
-        Some(ObjectId::UNSTORED) => Err(Rejection::new(
-            RejectionKind::Outdated,
-            "the version has changed during the upload; publish again",
-        )),
+        Some(ObjectId::UNSTORED) => {
+            Err(Rejection::outdated("the version has changed during the upload; publish again"))
+        }
         Some(object) if !object.is_recent(now_ms) => invalid(
             "the upload began too long ago, or the clock of the node that received it is wrong; publish again",
         ),

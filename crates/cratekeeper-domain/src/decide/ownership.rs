@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, Decision, accounts, forbidden, missing, teams};
+use super::{Caller, Decision, accounts, teams};
 use crate::access::Scope;
 use crate::command::OwnershipCommand;
 use crate::event::OwnershipEvent;
 use crate::format::Format;
 use crate::limits::{OWNERS_MAX, OWNERS_PER_REQUEST_MAX};
 use crate::name::{Owner, PackageId};
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, forbidden, invalid, missing};
 use crate::state::access::visibility::Reader;
 use crate::state::{Ownership, StreamState, View};
 

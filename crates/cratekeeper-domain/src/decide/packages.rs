@@ -5,7 +5,7 @@ use super::new_names::{create, must_be_ours};
 use super::objects::must_be_new;
 use super::ownership::existing;
 use super::snapshots::{restored, with_build};
-use super::{Caller, Decision, conflict, missing};
+use super::{Caller, Decision};
 use crate::access::Scope;
 use crate::command::{PackageChange, PackageCommand, VersionMark};
 use crate::event::{Event, PackageEvent, Upload};
@@ -18,7 +18,7 @@ use crate::limits::{
 };
 use crate::name::PackageId;
 use crate::package::{Mark, PackageFile};
-use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+use crate::rejection::{Rejection, conflict, invalid, missing, shown, too_large};
 use crate::state::{Package, PackageVersion, View};
 
 /// The tag of the version that clients install if they are not asked for another one.
@@ -150,12 +150,9 @@ pub(super) fn must_fit(
 
 pub(super) fn check_limits(format: Format, upload: &Upload) -> Result<(), Rejection> {
     if upload.facts.len() > FACTS_BYTES_MAX {
-        return Err(Rejection::new(
-            RejectionKind::TooLarge,
-            format!(
-                "the description of the package is too large: maximum {} KiB",
-                FACTS_BYTES_MAX / 1024
-            ),
+        return too_large(format!(
+            "the description of the package is too large: maximum {} KiB",
+            FACTS_BYTES_MAX / 1024
         ));
     }
     if format == Format::File {
@@ -253,10 +250,7 @@ fn new_files(
                 new.push(file.clone());
             }
             Some(known) if known.name == file.name => {
-                return conflict(format!(
-                    "{} exists with different content; publish another version",
-                    file.name
-                ));
+                return Err(Rejection::other_content(&file.name, "; publish another version"));
             }
             Some(known) => {
                 return conflict(format!(
@@ -369,10 +363,8 @@ pub(super) fn must_be_unique(
     let others = package.versions.iter();
     for (version, known) in others.filter(|(version, _)| **version != upload.version) {
         if let Some(file) = files.iter().find(|it| known.files.contains_key(&it.name)) {
-            return conflict(format!(
-                "{} exists with different content, as a file of version {version}; publish another version",
-                file.name
-            ));
+            let ending = format!(", as a file of version {version}; publish another version");
+            return Err(Rejection::other_content(&file.name, &ending));
         }
     }
     Ok(())
@@ -409,10 +401,10 @@ fn mark(
         ));
     }
     if seen.is_some_and(|seen| seen != package.position) {
-        return Err(Rejection::new(
-            RejectionKind::Outdated,
-            format!("{} has changed since you have read it; run the command again", id.in_words()),
-        ));
+        return Err(Rejection::outdated(format!(
+            "{} has changed since you have read it; run the command again",
+            id.in_words()
+        )));
     }
     let mut events = Vec::new();
     for new in marks {

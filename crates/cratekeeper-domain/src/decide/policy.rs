@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Caller, Decision, Settings, forbidden};
+use super::{Caller, Decision, Settings};
 use crate::command::PolicyCommand;
 use crate::event::{Actor, PolicyEvent};
 use crate::limits::ADVISORIES_MAX;
 use crate::mirror::{Advisory, Rule, validate_policy};
 use crate::name::Pattern;
-use crate::rejection::{invalid, shown};
+use crate::rejection::{forbidden, invalid, shown};
 use crate::state::{Policy, View};
 
 pub(super) fn decide(

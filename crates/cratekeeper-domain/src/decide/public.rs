@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Caller, Decision, Settings, forbidden, missing};
+use super::{Caller, Decision, Settings};
 use crate::checksum::Checksum;
 use crate::command::{PublicCommand, ReportedVersion};
 use crate::event::{Actor, Event, PublicEvent};
@@ -11,7 +11,7 @@ use crate::limits::{
 };
 use crate::mirror::{FetchedFile, UnusedFile, UsedFile};
 use crate::name::{PublicId, StreamId};
-use crate::rejection::shown;
+use crate::rejection::{forbidden, missing, shown};
 use crate::state::{Policy, PublicFile, View};
 
 pub(super) fn decide(

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use super::new_names::{must_be_ours, owners_of_new};
 use super::ownership::{each_once, must_be_usable};
-use super::{Caller, Decision, Settings, all_in, conflict};
+use super::{Caller, Decision, Settings, all_in};
 use crate::access::Scope;
 use crate::command::Publish;
 use crate::event::{CrateEvent, Event, OwnershipEvent};
 use crate::name::{CrateName, Owner, PackageId, StreamId};
-use crate::rejection::{Rejection, invalid, reject_versions};
+use crate::rejection::{Rejection, conflict, invalid, reject_versions};
 use crate::state::{Krate, View};
 
 /// Publishes all versions or none. The rejection has a line for each version that cannot be published.

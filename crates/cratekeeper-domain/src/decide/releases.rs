@@ -9,14 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::new_names::must_be_ours;
 use super::ownership::existing;
-use super::{Caller, Decision, Settings, all_in, conflict, forbidden, missing};
+use super::{Caller, Decision, Settings, all_in};
 use crate::access::Scope;
 use crate::command::{DueRelease, PlanPosition, ReleaseChange, ReleaseCommand};
 use crate::event::{Actor, Event, PackageEvent};
 use crate::format::Format;
 use crate::limits::{KEEPS_MAX, RELEASES_PER_COMMAND_MAX, RESTORABLE_DAYS_MIN};
 use crate::name::{PackageId, StreamId};
-use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+use crate::rejection::{Rejection, conflict, forbidden, invalid, missing, shown};
 use crate::retention::{ScheduledDeletion, is_rule_name};
 use crate::state::{Package, Storage, View};
 use crate::timestamp::{Day, day_of};
@@ -139,10 +139,10 @@ impl Target<'_> {
         if seen == current {
             return Ok(());
         }
-        Err(Rejection::new(
-            RejectionKind::Outdated,
-            format!("{} or the rules have changed since the plan; plan again", self.id.in_words()),
-        ))
+        Err(Rejection::outdated(format!(
+            "{} or the rules have changed since the plan; plan again",
+            self.id.in_words()
+        )))
     }
 
     /// Returns the rule by release. Rejects what no plan may remove.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::objects::must_be_new;
 use super::ownership::existing;
-use super::{Caller, Decision, missing};
+use super::{Caller, Decision};
 use crate::access::Scope;
 use crate::audit::SbomOrigin;
 use crate::command::{SbomChange, SbomCommand};
@@ -13,7 +13,7 @@ use crate::image::ContentDigest;
 use crate::krate::Version;
 use crate::limits::{REASON_CHARS_MAX, RELEASES_PER_COMMAND_MAX};
 use crate::name::{PackageId, StreamId};
-use crate::rejection::{Rejection, invalid, shown};
+use crate::rejection::{Rejection, invalid, missing, shown};
 use crate::state::View;
 
 pub(super) fn decide(

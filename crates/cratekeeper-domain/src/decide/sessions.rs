@@ -6,7 +6,7 @@ use crate::access::Job;
 use crate::command::BeginJob;
 use crate::event::{AccessEvent, AccountEvent, Event, SessionEvent};
 use crate::name::{Login, SessionId, StreamId};
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::Rejection;
 use crate::state::View;
 
 /// Begins the session of a job. The first job of a trusted pipeline pins the permanent IDs of its source.
@@ -18,8 +18,7 @@ pub(super) fn begin_job(begin: &BeginJob, view: &View) -> Decision<(StreamId, Ev
     let access = view.access();
     let trust = access.trust_for(&begin.issuer, &begin.claims)?;
     if trust.login != *login {
-        return Err(Rejection::new(
-            RejectionKind::Outdated,
+        return Err(Rejection::outdated(
             "the trusted pipeline of this job has just changed; try again",
         ));
     }

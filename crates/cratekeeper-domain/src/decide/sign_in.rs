@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, Decision, Settings, accounts, conflict, forbidden};
+use super::{Caller, Decision, Settings, accounts};
 use crate::access::Role;
 use crate::command::SignIn;
 use crate::event::{AccountEvent, Event, IdentityEvent, SessionEvent};
 use crate::limits::{ACCOUNT_GROUPS_MAX, SIGN_IN_RECORDED_EVERY_MS};
 use crate::name::{IdentityHash, Login, StreamId};
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::{Rejection, conflict, forbidden};
 use crate::state::{Access, Account, View};
 
 /// Creates an account for a new identity. Equal logins never link an identity to an existing account.
@@ -71,7 +71,7 @@ fn must_be_free(login: &Login, view: &View, settings: &Settings) -> Result<(), R
 }
 
 fn outdated() -> Rejection {
-    Rejection::new(RejectionKind::Outdated, "your account has just changed; sign in again")
+    Rejection::outdated("your account has just changed; sign in again")
 }
 
 /// Returns the account of an identity. An account that has another identity since then does not count.

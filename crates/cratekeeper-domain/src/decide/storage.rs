@@ -1,10 +1,10 @@
 //! Administrators apply retention rules. The cluster itself records its runs, and warnings about quotas.
 
-use super::{Caller, Decision, Settings, forbidden};
+use super::{Caller, Decision, Settings};
 use crate::command::StorageCommand;
 use crate::event::{Actor, Event, StorageEvent};
 use crate::name::StreamId;
-use crate::rejection::invalid;
+use crate::rejection::{forbidden, invalid};
 use crate::retention::RetentionRules;
 use crate::state::{Storage, View};
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::accounts::must_be_usable;
-use super::{Caller, Decision, conflict, missing};
+use super::{Caller, Decision};
 use crate::event::AccessEvent;
 use crate::limits::{GROUP_CHARS_MAX, TEAM_GROUPS_MAX, TEAM_MEMBERS_MAX, TEAMS_MAX, is_line};
 use crate::name::{Login, TeamName};
-use crate::rejection::{Rejection, invalid, shown};
+use crate::rejection::{Rejection, conflict, invalid, missing, shown};
 use crate::state::{Access, Team, View};
 
 /// Creates the team unless it exists, and replaces its groups.

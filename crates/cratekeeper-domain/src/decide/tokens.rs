@@ -4,13 +4,13 @@
 mod invitations;
 
 use super::accounts::existing;
-use super::{Caller, Decision, conflict, forbidden, missing};
+use super::{Caller, Decision};
 use crate::access::{Role, Scope};
 use crate::command::IssueToken;
 use crate::event::AccountEvent;
 use crate::limits::{CRATE_PATTERNS_MAX, TOKEN_NAME_CHARS_MAX, TOKENS_MAX, is_line};
 use crate::name::{Login, Pattern, TokenId};
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, conflict, forbidden, invalid, missing};
 use crate::state::{Account, Token, View};
 use crate::timestamp::Timestamp;
 

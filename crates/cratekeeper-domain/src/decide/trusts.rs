@@ -5,12 +5,12 @@ mod sharing;
 use std::collections::BTreeMap;
 
 use super::tokens::validate_rights;
-use super::{Caller, Decision, conflict, forbidden, missing};
+use super::{Caller, Decision};
 use crate::access::{Role, Scope, TrustedPipeline};
 use crate::event::{AccessEvent, AccountEvent, Event};
 use crate::limits::TRUSTS_MAX;
 use crate::name::{Login, StreamId, TrustId};
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, conflict, forbidden, invalid, missing};
 use crate::state::{Access, Account, TrustedJobs, View};
 use crate::timestamp::Timestamp;
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, Decision, Settings, conflict, forbidden, missing};
+use super::{Caller, Decision, Settings};
 use crate::checksum::Checksum;
 use crate::command::UpstreamCommand;
 use crate::event::{Actor, UpstreamEvent};
@@ -11,7 +11,7 @@ use crate::krate::Version;
 use crate::limits::{CHECKSUM_EVENTS_MAX, UPSTREAM_ETAG_BYTES_MAX};
 use crate::mirror::{FirstSeen, PackedLines, UpstreamLine, parse_upstream_file};
 use crate::name::UpstreamCrateId;
-use crate::rejection::Rejection;
+use crate::rejection::{Rejection, conflict, forbidden, missing};
 use crate::state::{UpstreamChanges, UpstreamCrate, View};
 
 pub(super) fn decide(

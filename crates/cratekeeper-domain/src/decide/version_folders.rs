@@ -1,10 +1,10 @@
 //! Folders inside the versions of plain files. A node chooses one reading of a path, and the leader ensures that no URL gets two files.
 
-use super::{Caller, Decision, conflict, packages};
+use super::{Caller, Decision, packages};
 use crate::command::PackageCommand;
 use crate::event::Event;
 use crate::format::plain::OwnPath;
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, conflict, invalid};
 use crate::state::{ReadingLimit, View};
 
 /// Decides a command about any file package. The caller's rights come first, because the package that has a URL may be hidden.

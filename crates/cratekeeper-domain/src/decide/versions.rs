@@ -1,12 +1,12 @@
 //! Yanks and removes versions. Yanking hides a version from new dependency resolutions; an administrator can remove a version permanently.
 
-use super::{Caller, Decision, missing};
+use super::{Caller, Decision};
 use crate::access::Scope;
 use crate::event::CrateEvent;
 use crate::krate::Version;
 use crate::limits::REASON_CHARS_MAX;
 use crate::name::CrateName;
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, invalid, missing};
 use crate::state::{Krate, PublishedVersion, View};
 
 pub(super) fn yank(

@@ -17,7 +17,7 @@ use crate::krate::tarball::{Bounds, Unportable, read_contents};
 use crate::krate::version::Version;
 use crate::krate::version_facts::{Dependency, VersionFacts};
 use crate::name::CrateName;
-use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+use crate::rejection::{Rejection, invalid, shown};
 use agreement::RequestedDependencies;
 use json::{ImportJson, PublishJson};
 pub use registry::{CRATES_IO, is_crates_io, is_same as is_same_index, mirror_at};
@@ -242,12 +242,9 @@ fn warn_of_unportable(unportable: &Unportable, package: &TomlPackage, warnings: 
 
 /// Rejects a value that is inherited from the workspace, because the workspace is not in the tarball.
 fn inheritance(what: &str) -> Rejection {
-    Rejection::new(
-        RejectionKind::Invalid,
-        format!(
-            "the tarball's Cargo.toml inherits `{what}` from a workspace, which is not part of the tarball; build it with `cargo package`, which fills in the values"
-        ),
-    )
+    Rejection::invalid(format!(
+        "the tarball's Cargo.toml inherits `{what}` from a workspace, which is not part of the tarball; build it with `cargo package`, which fills in the values"
+    ))
 }
 
 #[cfg(test)]

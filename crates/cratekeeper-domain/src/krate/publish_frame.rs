@@ -1,6 +1,6 @@
 //! The body of `PUT /api/v1/crates/new`: two length-prefixed parts, cargo's JSON and the tarball.
 
-use crate::rejection::{Rejection, RejectionKind, invalid};
+use crate::rejection::{Rejection, invalid, too_large};
 
 /// Incremental parser for the body. Pass it the bytes as they arrive; it returns those of the tarball, for the caller to store.
 #[derive(Debug)]
@@ -132,12 +132,9 @@ fn refuse_too_large(part: &str, bytes: u32, bytes_max: u32) -> Result<(), Reject
     if bytes <= bytes_max {
         return Ok(());
     }
-    Err(Rejection::new(
-        RejectionKind::TooLarge,
-        format!(
-            "the {part} is too large: {bytes} bytes, maximum {bytes_max}; leave out files that users do not need (`exclude` in Cargo.toml), or ask an administrator to raise `http.{}_bytes_max`",
-            part.to_lowercase(),
-        ),
+    too_large(format!(
+        "the {part} is too large: {bytes} bytes, maximum {bytes_max}; leave out files that users do not need (`exclude` in Cargo.toml), or ask an administrator to raise `http.{}_bytes_max`",
+        part.to_lowercase(),
     ))
 }
 

@@ -14,7 +14,7 @@ use crate::krate::version::Version;
 use crate::limits::{
     CARGO_UNPACKED_BYTES_MAX, CARGO_UNPACKED_FACTOR, MANIFEST_BYTES_MAX, PATH_BYTES_MAX,
 };
-use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+use crate::rejection::{Rejection, invalid, shown, too_large};
 pub use mirrored::validate_mirrored_tarball;
 use paths::Paths;
 pub(crate) use paths::Unportable;
@@ -68,12 +68,9 @@ pub(crate) fn read_contents(
     let mut unpacked = archive.into_inner();
     let ended = walked.and_then(|()| must_end(&mut unpacked));
     if unpacked.exceeded {
-        return Err(Rejection::new(
-            RejectionKind::TooLarge,
-            format!(
-                "the tarball is too large: it unpacks to more than {} bytes; leave out files that users do not need (`exclude` in Cargo.toml)",
-                bounds.unpacked_bytes_max,
-            ),
+        return too_large(format!(
+            "the tarball is too large: it unpacks to more than {} bytes; leave out files that users do not need (`exclude` in Cargo.toml)",
+            bounds.unpacked_bytes_max,
         ));
     }
     ended?;
@@ -101,12 +98,9 @@ impl Walk {
             let mut entry = entry.map_err(unreadable)?;
             self.entries += 1;
             if self.entries > self.bounds.entries_max {
-                return Err(Rejection::new(
-                    RejectionKind::TooLarge,
-                    format!(
-                        "the tarball has more than {} entries; leave out files that users do not need (`exclude` in Cargo.toml)",
-                        self.bounds.entries_max,
-                    ),
+                return too_large(format!(
+                    "the tarball has more than {} entries; leave out files that users do not need (`exclude` in Cargo.toml)",
+                    self.bounds.entries_max,
                 ));
             }
             match entry.header().entry_type().as_byte() {
@@ -152,11 +146,8 @@ impl Walk {
         }
         let bytes = entry.size();
         if bytes > MANIFEST_BYTES_MAX {
-            return Err(Rejection::new(
-                RejectionKind::TooLarge,
-                format!(
-                    "the tarball's Cargo.toml is too large: {bytes} bytes, maximum {MANIFEST_BYTES_MAX}"
-                ),
+            return too_large(format!(
+                "the tarball's Cargo.toml is too large: {bytes} bytes, maximum {MANIFEST_BYTES_MAX}"
             ));
         }
         let mut text = String::new();
@@ -231,13 +222,10 @@ fn must_end<R: BufRead>(unpacked: &mut BoundedReader<GzDecoder<R>>) -> Result<()
 }
 
 fn unreadable(error: io::Error) -> Rejection {
-    Rejection::new(
-        RejectionKind::Invalid,
-        format!(
-            "the tarball is corrupt or not a gzipped tar archive ({}); build it with `cargo package`",
-            shown(&error.to_string()),
-        ),
-    )
+    Rejection::invalid(format!(
+        "the tarball is corrupt or not a gzipped tar archive ({}); build it with `cargo package`",
+        shown(&error.to_string()),
+    ))
 }
 
 /// Reads up to a limit and records whether there was more.

@@ -1,7 +1,7 @@
 //! Crate names, as published and in canonical form (lower case, `-` → `_`). The canonical form must be unique.
 
 use crate::limits::NAME_CHARS_MAX;
-use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+use crate::rejection::{Rejection, invalid, shown};
 
 /// 1 to 64 characters of `A-Z a-z 0-9 - _`, starting with a letter. Reserved names are accepted here and rejected when a crate is created.
 /// Names are stored in events, so a later release must accept everything that this one accepts.
@@ -54,10 +54,7 @@ impl CrateName {
         } else {
             return Ok(());
         };
-        Err(Rejection::new(
-            RejectionKind::Invalid,
-            format!("the crate name `{self}` is reserved: {why}; choose another name"),
-        ))
+        invalid(format!("the crate name `{self}` is reserved: {why}; choose another name"))
     }
 }
 

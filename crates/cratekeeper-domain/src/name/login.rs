@@ -1,7 +1,7 @@
 //! Logins: the names of accounts.
 
 use crate::limits::LOGIN_CHARS_MAX;
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::{Rejection, invalid};
 
 /// 1 to 64 characters of `a-z 0-9 - _ .`, starting with a letter or digit. `:` is reserved for namespaces.
 /// Logins are stored in events, so a later release must accept everything that this one accepts.
@@ -15,12 +15,9 @@ impl Login {
             .chars()
             .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_' | '.'));
         if !starts_well || !rest_is_well || text.len() > LOGIN_CHARS_MAX {
-            return Err(Rejection::new(
-                RejectionKind::Invalid,
-                format!(
-                    "invalid login `{}`: expected 1 to {LOGIN_CHARS_MAX} characters from a-z, 0-9, `-`, `_` and `.`, starting with a letter or digit",
-                    crate::rejection::shown(text),
-                ),
+            return invalid(format!(
+                "invalid login `{}`: expected 1 to {LOGIN_CHARS_MAX} characters from a-z, 0-9, `-`, `_` and `.`, starting with a letter or digit",
+                crate::rejection::shown(text),
             ));
         }
         Ok(Login(text.to_owned()))

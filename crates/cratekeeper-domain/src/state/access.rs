@@ -15,7 +15,7 @@ use crate::access::{Claims, Grant, GrantSource, Namespace, Role, Scope, TrustedP
 use crate::event::{AccessEvent, RecordedEvent};
 use crate::format::Format;
 use crate::name::{Login, Owner, PackageId, TeamName, TrustId};
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::{Rejection, unauthenticated};
 use crate::state::access::reading_limits::{ReadingLimit, ReadingLimits};
 use crate::state::access::team::Team;
 use crate::state::account::Account;
@@ -250,11 +250,8 @@ impl Access {
         expires_at_ms: u64,
     ) -> Result<Grant<'_>, Rejection> {
         let Some(TrustedJobs { trust, .. }) = self.trusts.get(trust) else {
-            return Err(Rejection::new(
-                RejectionKind::Unauthenticated,
-                format!(
-                    "the trusted pipeline `{trust}` of this job was removed; ask an owner of the crate to trust it again"
-                ),
+            return unauthenticated(format!(
+                "the trusted pipeline `{trust}` of this job was removed; ask an owner of the crate to trust it again"
             ));
         };
         Ok(Grant {
@@ -275,9 +272,8 @@ impl Access {
 
     /// Returns the trusted pipeline that matches a job with these claims. If several match, the one with the most claims applies.
     pub fn trust_for(&self, issuer: &str, claims: &Claims) -> Result<&TrustedPipeline, Rejection> {
-        let refuse = |sentence| Err(Rejection::new(RejectionKind::Unauthenticated, sentence));
         if let Some(event) = strangers_event(claims) {
-            return refuse(format!(
+            return unauthenticated(format!(
                 "jobs that GitHub starts for the event `{event}` cannot use this registry, because they may run the code of strangers; use another event"
             ));
         }
@@ -293,9 +289,9 @@ impl Access {
         }
         matching.sort_by_key(|trusted| std::cmp::Reverse(trusted.trust.claims.len()));
         match matching[..] {
-            [] => refuse(no_trust(of_issuer(), claims)),
+            [] => unauthenticated(no_trust(of_issuer(), claims)),
             [first, second, ..] if first.trust.claims.len() == second.trust.claims.len() => {
-                refuse(format!(
+                unauthenticated(format!(
                     "the trusted pipelines `{}` and `{}` match this job equally well; remove one of them",
                     first.trust.id, second.trust.id,
                 ))
@@ -315,12 +311,9 @@ impl TrustedJobs {
         let Some((name, id)) = other else {
             return Ok(());
         };
-        Err(Rejection::new(
-            RejectionKind::Unauthenticated,
-            format!(
-                "cannot act as {}: {name} was {id} when the trusted pipeline `{}` was first used, so this is another source with the same name. If that is right, remove the pipeline and trust it again",
-                self.trust.login, self.trust.id,
-            ),
+        unauthenticated(format!(
+            "cannot act as {}: {name} was {id} when the trusted pipeline `{}` was first used, so this is another source with the same name. If that is right, remove the pipeline and trust it again",
+            self.trust.login, self.trust.id,
         ))
     }
 }

@@ -9,7 +9,7 @@ use crate::event::{AccountEvent, RecordedEvent};
 use crate::format::Format;
 use crate::limits::DAY_MS;
 use crate::name::{IdentityHash, Login, PackageId, Pattern, TokenId};
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::{Rejection, forbidden, unauthenticated};
 use crate::timestamp::Timestamp;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -176,7 +176,7 @@ impl Account {
         }
         let sentence =
             format!("the account `{}` is disabled; ask an administrator to enable it", self.login);
-        Err(Rejection::new(RejectionKind::Forbidden, sentence))
+        forbidden(sentence)
     }
 
     /// Returns what the token allows if it belongs to this account and is in force at `now_ms`, and the account is not disabled.
@@ -186,28 +186,29 @@ impl Account {
         rules: &SignInRules,
         now_ms: u64,
     ) -> Result<Grant<'_>, Rejection> {
-        let refuse = |sentence| Err(Rejection::new(RejectionKind::Unauthenticated, sentence));
         let login = &self.login;
         let Some(token) = self.tokens.get(token) else {
-            return refuse(format!("`{login}` has no token `{token}`; log in with a valid token"));
+            return unauthenticated(format!(
+                "`{login}` has no token `{token}`; log in with a valid token"
+            ));
         };
         let id = &token.id;
         self.must_be_enabled()?;
         if token.revoked {
-            return refuse(format!(
+            return unauthenticated(format!(
                 "the token `{id}` of `{login}` was revoked; log in with another one"
             ));
         }
         match token.expires_at_ms {
-            Some(end) if end <= now_ms => refuse(format!(
+            Some(end) if end <= now_ms => unauthenticated(format!(
                 "the token `{id}` of `{login}` expired at {}; log in with another one",
                 Timestamp(end).whole_seconds(),
             )),
-            _ if token.is_invitation() => refuse(
+            _ if token.is_invitation() => unauthenticated(
                 "this is an invitation, not a token; open its link in a browser to get a token"
                     .to_owned(),
             ),
-            _ if self.is_suspended(token, rules, now_ms) => refuse(format!(
+            _ if self.is_suspended(token, rules, now_ms) => unauthenticated(format!(
                 "cannot use token {id}: {login} has not signed in for {} days. Sign in at {}/me to reactivate it",
                 rules.confirm_ms.unwrap_or_default() / DAY_MS,
                 rules.public_url,
@@ -256,14 +257,13 @@ impl Account {
             self.login,
             rules.confirm_ms.unwrap_or_default() / DAY_MS,
         );
-        Err(Rejection::new(RejectionKind::Unauthenticated, sentence))
+        unauthenticated(sentence)
     }
 
     /// Checks whether the owner of a credential may choose who signs in to this account. That person can then do everything that the role allows,
     /// permanently. So a weaker token cannot do this, and none can lock out the person who signs in now. Scopes that hardly any token
     /// has are not necessary.
     pub fn may_be_linked(&self, held: Grant<'_>) -> Result<(), Rejection> {
-        let forbidden = |sentence| Err(Rejection::new(RejectionKind::Forbidden, sentence));
         let (login, role, source) = (&self.login, self.role, held.source);
         if self.identity.is_some() {
             return forbidden(format!(
@@ -297,7 +297,6 @@ impl Account {
         scope: Scope,
         package: Option<&PackageId>,
     ) -> Result<(), Rejection> {
-        let forbidden = |sentence| Err(Rejection::new(RejectionKind::Forbidden, sentence));
         let (login, source) = (&self.login, grant.source);
         if !self.role.allows(scope) {
             return forbidden(format!(

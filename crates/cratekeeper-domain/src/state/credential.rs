@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::access::{Grant, SignInRules};
 use crate::name::{TokenId, TrustId};
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::{Rejection, unauthenticated};
 use crate::state::access::Access;
 use crate::state::account::Account;
 use crate::state::session::Session;
@@ -38,10 +38,9 @@ impl Credential {
                 account.must_be_enabled()?;
                 account.must_be_later_job(*issued_at_ms)?;
                 if *expires_at_ms <= now_ms {
-                    return Err(Rejection::new(
-                        RejectionKind::Unauthenticated,
+                    return unauthenticated(
                         "the identity token of this job has expired; start the job again",
-                    ));
+                    );
                 }
                 account.must_accept_jobs(rules, now_ms)?;
                 access.grant(trust, *expires_at_ms)

@@ -4,7 +4,7 @@ use crate::access::job::job_has_ended;
 use crate::access::{Grant, GrantSource, Job, Role, Scope, SignInRules};
 use crate::event::{RecordedEvent, SessionEvent};
 use crate::name::{Login, SessionId, StreamId};
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::Rejection;
 use crate::state::access::Access;
 use crate::state::account::Account;
 
@@ -62,10 +62,7 @@ impl Session {
             self.ended || self.expires_at_ms <= now_ms || self.sequence < account.sessions_ended_at;
         if is_over {
             return Err(match self.job {
-                None => Rejection::new(
-                    RejectionKind::Unauthenticated,
-                    "your session has ended; sign in again",
-                ),
+                None => Rejection::unauthenticated("your session has ended; sign in again"),
                 Some(_) => job_has_ended(),
             });
         }

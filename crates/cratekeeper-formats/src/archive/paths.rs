@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::limits::{PATH_BYTES_MAX, PATHS_BYTES_MAX};
+use cratekeeper_domain::rejection::{invalid, too_large};
 use cratekeeper_domain::{Rejection, leads_out, shown};
-
-use super::{invalid, too_large};
 
 /// Approximate memory of a path in a map, without its text.
 const ENTRY_BYTES: usize = 96;

@@ -5,12 +5,13 @@ use std::io::{self, Read};
 use std::ops::ControlFlow;
 
 use cratekeeper_domain::limits::PATH_BYTES_MAX;
+use cratekeeper_domain::rejection::{invalid, too_large};
 use cratekeeper_domain::{BoundedReader, Rejection, shown};
 use tar::{Archive, Entry, EntryType, PaxExtensions};
 
 use super::hashed::HashingReader;
 use super::paths::{Paths, stays_inside, validate, without_dots};
-use super::{Arrival, corrupt, invalid, too_large, unpacks_to_too_much};
+use super::{Arrival, corrupt, unpacks_to_too_much};
 
 /// Maximum size of the extensions of one file. They also contain times and names of users.
 const EXTENSION_BYTES_MAX: u64 = 64 * 1024;

@@ -3,6 +3,7 @@
 
 use std::io::{self, Read, Seek, SeekFrom, Write};
 
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Rejection, shown};
 use flate2::read::DeflateDecoder;
 use rawzip::time::{TimeZone, ZipDateTimeKind};
@@ -13,7 +14,7 @@ use rawzip::{
 
 use super::hashed::HashingReader;
 use super::paths::{Paths, twice, validate};
-use super::{Arrival, corrupt, invalid, unpacks_to_too_much};
+use super::{Arrival, corrupt, unpacks_to_too_much};
 
 /// Begins the record at the end of an archive. A second one in its comment would be another archive for some programs.
 const END_SIGNATURE: &[u8] = b"PK\x05\x06";

@@ -3,7 +3,8 @@
 use std::fmt;
 
 use cratekeeper_api::{SetupNames, SetupUpstream};
-use cratekeeper_domain::{Format, Rejection, RejectionKind, shown};
+use cratekeeper_domain::rejection::invalid;
+use cratekeeper_domain::{Format, Rejection, shown};
 use url::{Host, Url};
 
 /// Maximum size of a name or a URL.
@@ -138,10 +139,7 @@ enum TokenForm {
 impl Token {
     pub fn parse(text: &str) -> Result<Token, Rejection> {
         if !is_word(text, "-_.~+/=", TOKEN_BYTES_MAX) {
-            return Err(Rejection::new(
-                RejectionKind::Invalid,
-                "invalid token: expected only letters, digits and `-_.~+/=`",
-            ));
+            return invalid("invalid token: expected only letters, digits and `-_.~+/=`");
         }
         Ok(Token(TokenForm::Secret(text.to_owned())))
     }
@@ -184,8 +182,7 @@ fn parse_url(text: &str) -> Result<Url, Rejection> {
     };
     // The message omits the URL, which can contain a password.
     Url::parse(text).ok().filter(is_plain).ok_or_else(|| {
-        Rejection::new(RejectionKind::Invalid,
-            "invalid registry URL: expected something like `https://crates.example.org`, without a password, a query or special characters",
+        Rejection::invalid("invalid registry URL: expected something like `https://crates.example.org`, without a password, a query or special characters",
         )
     })
 }
@@ -194,12 +191,9 @@ fn check_name(what: &str, name: &str, signs: &str) -> Result<(), Rejection> {
     if is_word(name, signs, NAME_BYTES_MAX) && !name.starts_with('-') {
         return Ok(());
     }
-    Err(Rejection::new(
-        RejectionKind::Invalid,
-        format!(
-            "the registry sent the invalid {what} `{}`: expected only letters, digits and `{signs}`",
-            shown(name)
-        ),
+    invalid(format!(
+        "the registry sent the invalid {what} `{}`: expected only letters, digits and `{signs}`",
+        shown(name)
     ))
 }
 

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::io::Read;
 
 use cratekeeper_domain::limits::DOCS_DEPENDENCIES_BYTES_MAX;
+use cratekeeper_domain::rejection::{invalid, too_large};
 use cratekeeper_domain::{CrateName, Rejection, Version, shown};
 use serde::Deserialize;
-
-use crate::archive::{invalid, too_large};
 
 /// Path of the file in the documentation.
 pub(super) const FILE: &str = "dependencies.json";

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read};
 
 use cratekeeper_domain::limits::{DOCS_BYTES_MAX, DOCS_FILES_MAX, DOCS_UNPACKED_BYTES_MAX};
+use cratekeeper_domain::rejection::{invalid, too_large};
 use cratekeeper_domain::{CrateName, Rejection, shown};
 use flate2::Compression;
 use flate2::bufread::MultiGzDecoder;
@@ -11,7 +12,7 @@ use flate2::write::GzEncoder;
 
 use super::archive;
 use super::dependencies::{self, Dependencies};
-use crate::archive::{corrupt, invalid, tar, too_large};
+use crate::archive::{corrupt, tar};
 
 /// Folder with the scripts, styles and fonts of rustdoc. Their names contain a checksum.
 pub const STATIC_FILES: &str = "static.files/";

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::Read;
 
-use cratekeeper_domain::{Rejection, RejectionKind, shown};
+use cratekeeper_domain::rejection::too_large;
+use cratekeeper_domain::{Rejection, shown};
 use flate2::read::MultiGzDecoder;
 
 use super::specification::Specification;
 use crate::archive::hashed::HashingReader;
 use crate::archive::paths::Paths;
-use crate::archive::{Arrival, tar, too_large, unpacked_bytes_max};
+use crate::archive::{Arrival, tar, unpacked_bytes_max};
 use crate::package::ValidatedFile;
 
 /// Maximum size of the description, which lists all files of the gem.
@@ -108,7 +109,7 @@ fn corrupt(reason: impl Display) -> Rejection {
         "the file is corrupt or not a gem ({}); build it with `gem build`",
         shown(&reason.to_string())
     );
-    Rejection::new(RejectionKind::Invalid, sentence)
+    Rejection::invalid(sentence)
 }
 
 #[cfg(test)]

@@ -2,10 +2,11 @@
 
 use std::io::Read;
 
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Format, PackageId, Rejection, is_same_version};
 
 use super::archive::read_arrived;
-use crate::archive::{Arrival, invalid};
+use crate::archive::Arrival;
 use crate::import::{OldVersion, Treatment};
 use crate::package::ValidatedFile;
 

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use cratekeeper_domain::{Format, PackageId, Rejection, RejectionKind, shown};
+use cratekeeper_domain::rejection::invalid;
+use cratekeeper_domain::{Format, PackageId, Rejection, shown};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -181,10 +182,6 @@ fn restricted(requirement: Option<YamlRequirement>) -> Result<Vec<String>, Rejec
 
 pub(super) fn is_plain(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || matches!(letter, '-' | '_' | '.')
-}
-
-fn invalid<T>(sentence: String) -> Result<T, Rejection> {
-    Err(Rejection::new(RejectionKind::Invalid, sentence))
 }
 
 #[cfg(test)]

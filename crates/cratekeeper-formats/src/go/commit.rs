@@ -4,9 +4,10 @@ use std::io::{Read, Seek, SeekFrom};
 
 use cratekeeper_domain::Rejection;
 use cratekeeper_domain::format::go::version::{major_of, parse};
+use cratekeeper_domain::rejection::invalid;
 
 use super::lists::{newest_tag, with_commit};
-use crate::archive::{corrupt, invalid, unpacked_bytes_max, zip};
+use crate::archive::{corrupt, unpacked_bytes_max, zip};
 use crate::package::PackageListing;
 
 /// Number of characters of a commit's ID in a version.

@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::format::go::version::INCOMPATIBLE;
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Rejection, shown};
 
 use super::file_path::FilePaths;
 use super::go_mod::GoMod;
-use crate::archive::invalid;
 
 /// What is known about an uploaded archive before any file is copied. All folders here end with a slash, except that of the archive itself, which is
 /// empty.

@@ -3,10 +3,9 @@
 use std::collections::HashMap;
 
 use cratekeeper_domain::limits::PATHS_BYTES_MAX;
+use cratekeeper_domain::rejection::{invalid, too_large};
 use cratekeeper_domain::{Rejection, shown};
 use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
-
-use crate::archive::{invalid, too_large};
 
 /// Punctuation that names of files may contain.
 const PUNCTUATION: &str = "!#$%&()+,-.=@[]^_{}~ ";

@@ -5,6 +5,7 @@ use std::io::{Read, Seek};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use cratekeeper_domain::format::go::version::check;
+use cratekeeper_domain::rejection::{invalid, too_large};
 use cratekeeper_domain::{PackageId, Rejection, shown};
 
 use super::commit::id_in;
@@ -13,7 +14,7 @@ use super::module_zip::{GO_MOD_BYTES_MAX, MODULE_BYTES_MAX};
 use super::path::unescape;
 use super::public::hash_of;
 use super::retractions::Retractions;
-use crate::archive::{corrupt, invalid, too_large, unpacked_bytes_max, zip};
+use crate::archive::{corrupt, unpacked_bytes_max, zip};
 use crate::import::{
     AcceptedFile, OldContent, OldVersion, Treatment, ValidatedUpload, about, rewind,
 };

@@ -6,6 +6,7 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use cratekeeper_domain::format::go::version;
+use cratekeeper_domain::rejection::{invalid, too_large};
 use cratekeeper_domain::{PackageId, Rejection};
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
@@ -18,7 +19,7 @@ use super::facts::Facts;
 use super::go_mod::GoMod;
 use super::retractions::Retractions;
 use crate::archive::zip::Zip;
-use crate::archive::{invalid, too_large, unpacked_bytes_max, zip};
+use crate::archive::{unpacked_bytes_max, zip};
 use crate::package::{SmallFile, ValidatedFile};
 
 /// Maximum size of all files of a module. `go` rejects larger ones.

@@ -1,6 +1,7 @@
 //! Hashes blobs and manifests with the algorithm that the client has chosen.
 
-use cratekeeper_domain::{ContentDigest, Rejection, RejectionKind, shown};
+use cratekeeper_domain::rejection::invalid;
+use cratekeeper_domain::{ContentDigest, Rejection, shown};
 use sha2::{Digest, Sha256, Sha512};
 
 /// Hashes content that arrives in pieces.
@@ -30,12 +31,9 @@ impl ContentHasher {
         match algorithm {
             "sha256" => Ok(ContentHasher::default()),
             "sha512" => Ok(ContentHasher::Sha512(Sha512::new())),
-            other => Err(Rejection::new(
-                RejectionKind::Invalid,
-                format!(
-                    "unsupported digest algorithm `{}`: expected `sha256` or `sha512`",
-                    shown(other)
-                ),
+            other => invalid(format!(
+                "unsupported digest algorithm `{}`: expected `sha256` or `sha512`",
+                shown(other)
             )),
         }
     }

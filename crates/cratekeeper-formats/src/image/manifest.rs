@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use cratekeeper_domain::limits::{
     ARTIFACT_TYPE_CHARS_MAX, IMAGE_MANIFEST_BYTES_MAX, MANIFEST_PARTS_MAX,
 };
-use cratekeeper_domain::{ContentDigest, ManifestType, Rejection, RejectionKind, shown};
+use cratekeeper_domain::rejection::invalid;
+use cratekeeper_domain::{ContentDigest, ManifestType, Rejection, shown};
 
 use document::{Descriptor, Document};
 
@@ -39,7 +40,7 @@ pub fn parse(content_type: Option<&str>, bytes: &[u8]) -> Result<ParsedManifest,
     }
     let document = Document::parse(bytes).map_err(|error| {
         let sentence = format!("invalid manifest: {}", shown(&error.to_string()));
-        Rejection::new(RejectionKind::Invalid, sentence)
+        Rejection::invalid(sentence)
     })?;
     match document.schema_version {
         Some(2) => {}
@@ -86,20 +87,15 @@ pub fn annotations(bytes: &[u8]) -> BTreeMap<String, String> {
 
 /// The answer to a client that sends a manifest of more than 4 MiB.
 pub fn too_large() -> Rejection {
-    Rejection::new(
-        RejectionKind::TooLarge,
-        format!("the manifest is too large: maximum {IMAGE_MANIFEST_BYTES_MAX} bytes"),
-    )
+    Rejection::too_large(format!(
+        "the manifest is too large: maximum {IMAGE_MANIFEST_BYTES_MAX} bytes"
+    ))
 }
 
 /// Beginning of the types of old manifests. Some have signatures, and end in `+prettyjws`.
 const SCHEMA_1: &str = "application/vnd.docker.distribution.manifest.v1+";
 /// Docker 20.10 hides the first error. It then sends the old format, and only shows why that was rejected.
 const NO_SCHEMA_1: &str = "manifests of Docker's schema 1 are not supported. If Docker has sent one after another manifest, its log contains the reason why the registry rejected that";
-
-fn invalid<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(RejectionKind::Invalid, sentence))
-}
 
 fn without_parameters(content_type: &str) -> &str {
     content_type.split(';').next().unwrap_or_default().trim()
@@ -163,6 +159,8 @@ impl Document {
 mod tests {
     use insta::assert_snapshot;
     use serde_json::{Value, json};
+
+    use cratekeeper_domain::RejectionKind;
 
     use super::*;
 

@@ -1,7 +1,8 @@
 //! Uploads that arrive in several requests. Each stores its part as a blob, and then a list of all parts so far as another one. The next address
 //! names this list, so any node can continue the upload.
 
-use cratekeeper_domain::{ContentDigest, Rejection, RejectionKind};
+use cratekeeper_domain::rejection::too_large;
+use cratekeeper_domain::{ContentDigest, Rejection};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of parts of an upload. Each needs two log entries.
@@ -46,9 +47,8 @@ impl PartList {
         bytes: u64,
     ) -> Result<PartList, Rejection> {
         if self.count >= PARTS_MAX {
-            return Err(Rejection::new(
-                RejectionKind::TooLarge,
-                format!("the upload has too many parts: maximum {PARTS_MAX}; send larger ones"),
+            return too_large(format!(
+                "the upload has too many parts: maximum {PARTS_MAX}; send larger ones"
             ));
         }
         if self.parts.len() >= PARTS_PER_LIST_MAX {

@@ -2,23 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Format, Rejection};
 use xmlparser::{Token, Tokenizer};
 
-use super::{LockFile, invalid};
+use super::LockFile;
 
 const VERIFIES_SIGNATURES: &str = "<verify-signatures>true";
 
 /// Reads `verification-metadata.xml`.
 pub(super) fn gradle(text: &str) -> Result<LockFile, Rejection> {
     if !text.contains("<verification-metadata") {
-        return Err(invalid("expected the element `verification-metadata`"));
+        return invalid("expected the element `verification-metadata`");
     }
     let (mut component, mut element) = (BTreeMap::new(), "");
     let mut artifacts = BTreeMap::<[&str; 3], BTreeSet<String>>::new();
     for token in Tokenizer::from(text) {
-        let problem =
-            |error: xmlparser::Error| invalid(format!("line {} is not valid XML", error.pos().row));
+        let problem = |error: xmlparser::Error| {
+            Rejection::invalid(format!("line {} is not valid XML", error.pos().row))
+        };
         match token.map_err(problem)? {
             Token::ElementStart { local, .. } => element = local.as_str(),
             Token::Attribute { local, value, .. } if element == "component" => {

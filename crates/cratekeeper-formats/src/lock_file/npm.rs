@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Format, Rejection, shown};
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 use serde_json::Value;
 use url::Url;
 
-use super::{LockFile, Origin, Pin, from_json, invalid};
+use super::{LockFile, Origin, Pin, from_json};
 use crate::sbom::Component;
 
 const QUOTES: [char; 2] = ['"', '\''];
@@ -95,7 +96,8 @@ fn add_installed(file: &mut LockFile, folder: &str, it: &Installed) -> Result<()
 
 pub(super) fn pnpm(text: &str) -> Result<LockFile, Rejection> {
     let version = text.split_once("lockfileVersion:").map(|it| it.1);
-    let version_text = version.ok_or_else(|| invalid("expected the key `lockfileVersion`"))?;
+    let version_text =
+        version.ok_or_else(|| Rejection::invalid("expected the key `lockfileVersion`"))?;
     let has_slashes = version_text.trim_start_matches([' ', '\'', '"']).starts_with("5.");
     // Formatters change the indentation.
     let (mut is_in_packages, mut key_depth) = (false, None);
@@ -259,7 +261,7 @@ pub(super) fn deno(text: &str) -> Result<LockFile, Rejection> {
         Some("2") => (&lock["npm"]["packages"], &Value::Null),
         Some("3") => (&lock["packages"]["npm"], &lock["packages"]["jsr"]),
         Some("4" | "5") => (&lock["npm"], &lock["jsr"]),
-        _ => return Err(invalid("expected the key `version` with 2, 3, 4 or 5")),
+        _ => return invalid("expected the key `version` with 2, 3, 4 or 5"),
     };
 
     let mut file = LockFile::default();

@@ -9,7 +9,7 @@ use serde::de::IgnoredAny;
 use toml::{Table, Value};
 use url::Url;
 
-use super::{LockFile, Origin, Pin, from_json, invalid};
+use super::{LockFile, Origin, Pin, from_json};
 
 /// What each of them has in a package, or in its `source`, that is in the project's own directories.
 const LOCAL: [&str; 5] = ["editable", "virtual", "directory", "path", "file"];
@@ -21,12 +21,12 @@ pub(super) fn toml_lock(text: &str) -> Result<LockFile, Rejection> {
     let lock: Table = toml::from_str(text).map_err(|error| {
         let before = error.span().and_then(|span| text.get(..span.start));
         let line = before.unwrap_or_default().matches('\n').count() + 1;
-        invalid(format!("line {line} is invalid: {}", shown(error.message())))
+        Rejection::invalid(format!("line {line} is invalid: {}", shown(error.message())))
     })?;
     let listed = lock.get("package").or(lock.get("packages"));
     let packages = listed.and_then(Value::as_array);
     let mut file = LockFile::default();
-    for package in packages.ok_or_else(|| invalid("expected a list of packages"))? {
+    for package in packages.ok_or_else(|| Rejection::invalid("expected a list of packages"))? {
         let text_of = |key: &str| package.get(key).and_then(Value::as_str).unwrap_or_default();
         let source = package.get("source");
         let kind = source.and_then(|it| it.get("type")).and_then(Value::as_str);

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Format, Rejection};
 
-use super::{LockFile, Pin, invalid};
+use super::{LockFile, Pin};
 
 pub(super) fn gemfile(text: &str) -> Result<LockFile, Rejection> {
     if !text.lines().any(|line| line.trim_end() == "DEPENDENCIES") {
-        return Err(invalid("it has no section `DEPENDENCIES`. `bundle lock` creates it"));
+        return invalid("it has no section `DEPENDENCIES`. `bundle lock` creates it");
     }
     let (mut section, mut remotes) = ("", Vec::<String>::new());
     let mut checksums = BTreeMap::new();

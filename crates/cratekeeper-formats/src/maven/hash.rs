@@ -1,6 +1,7 @@
 //! Hashes of files. For each file, clients send and request others whose names end with a hash function, such as `kit-1.0.jar.sha1`.
 
-use cratekeeper_domain::{PackageFile, Rejection, RejectionKind, shown};
+use cratekeeper_domain::rejection::invalid;
+use cratekeeper_domain::{PackageFile, Rejection, shown};
 
 use crate::public::Algorithm;
 
@@ -31,13 +32,10 @@ impl Algorithm {
         if words.any(|word| word.eq_ignore_ascii_case(&hash)) {
             return Ok(());
         }
-        Err(Rejection::new(
-            RejectionKind::Invalid,
-            format!(
-                "{} has arrived with the hash `{hash}`, but the client has sent `{}`; publish another version",
-                file.name,
-                shown(sent.trim())
-            ),
+        invalid(format!(
+            "{} has arrived with the hash `{hash}`, but the client has sent `{}`; publish another version",
+            file.name,
+            shown(sent.trim())
         ))
     }
 }

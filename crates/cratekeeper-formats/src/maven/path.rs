@@ -1,6 +1,6 @@
 //! Paths in a Maven repository, such as `com/acme/kit/1.0/kit-1.0.jar`.
 
-use cratekeeper_domain::{Format, PackageId, Rejection, RejectionKind, shown};
+use cratekeeper_domain::{Format, PackageId, Rejection, shown};
 
 use super::file_name::{FileName, is_snapshot};
 use super::hash;
@@ -132,7 +132,7 @@ pub fn is_artifact(path: &str) -> bool {
 /// Each package has only one path, so dots cannot replace the slashes in its group.
 fn package(group: &str, artifact: &str) -> Result<PackageId, Rejection> {
     if group.contains('.') {
-        return Err(rejection(format!(
+        return Err(Rejection::invalid(format!(
             "invalid group `{}` in a path: write `{}`",
             shown(group),
             shown(&group.replace('.', "/"))
@@ -159,25 +159,21 @@ fn is_other_file(version: &str, name: &str) -> bool {
 
 fn invalid(path: &str) -> Rejection {
     if path.ends_with(".html") || path.ends_with(".css") {
-        return rejection(format!(
+        return Rejection::invalid(format!(
             "cannot store `{}`: a website does not belong here; to publish it as a file of the version, run `mvn org.apache.maven.plugins:maven-site-plugin:3.21.0:jar deploy`",
             shown(path)
         ));
     }
     if path == ARCHETYPES {
-        return rejection(
+        return Rejection::invalid(
             "cannot store a list of archetypes; name one of yours with `mvn archetype:generate -DarchetypeGroupId=GROUP -DarchetypeArtifactId=NAME -DarchetypeVersion=VERSION`"
                 .to_owned(),
         );
     }
-    rejection(format!(
+    Rejection::invalid(format!(
         "invalid path `{}`: expected GROUP/ARTIFACT/VERSION/FILE, such as `com/acme/kit/1.0/kit-1.0.jar`",
         shown(path)
     ))
-}
-
-fn rejection(sentence: String) -> Rejection {
-    Rejection::new(RejectionKind::Invalid, sentence)
 }
 
 #[cfg(test)]

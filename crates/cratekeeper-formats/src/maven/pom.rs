@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::limits::DESCRIPTION_CHARS_MAX;
-use cratekeeper_domain::{Rejection, RejectionKind, decode_text, shown};
+use cratekeeper_domain::{Rejection, decode_text, shown};
 use serde::{Deserialize, Serialize};
 use xmlparser::{ElementEnd, Token, Tokenizer};
 
@@ -242,7 +242,7 @@ pub(super) fn about(pom: &[u8]) -> About {
 }
 
 fn invalid(reason: &str) -> Rejection {
-    Rejection::new(RejectionKind::Invalid, format!("invalid POM: {reason}"))
+    Rejection::invalid(format!("invalid POM: {reason}"))
 }
 
 #[cfg(test)]

@@ -3,7 +3,8 @@
 use std::io::Read;
 
 use cratekeeper_domain::limits::POM_BYTES_MAX;
-use cratekeeper_domain::{PackageId, Rejection, RejectionKind, UNNAMED_BUILD};
+use cratekeeper_domain::rejection::too_large;
+use cratekeeper_domain::{PackageId, Rejection, UNNAMED_BUILD};
 
 use super::file_name::{FileName, is_time, without_sbt};
 use super::pom::Pom;
@@ -88,22 +89,15 @@ pub(super) fn coordinates(package: &PackageId) -> (&str, &str) {
 fn read_pom(content: &mut impl Read) -> Result<Vec<u8>, Rejection> {
     let mut bytes = Vec::new();
     let read = content.take(POM_BYTES_MAX + 1).read_to_end(&mut bytes);
-    read.map_err(|error| invalid(format!("cannot read the POM: {error}")))?;
+    read.map_err(|error| Rejection::invalid(format!("cannot read the POM: {error}")))?;
     if POM_BYTES_MAX < bytes.len() as u64 {
-        return Err(Rejection::new(
-            RejectionKind::TooLarge,
-            format!("the POM is too large: maximum {} MiB", POM_BYTES_MAX >> 20),
-        ));
+        return too_large(format!("the POM is too large: maximum {} MiB", POM_BYTES_MAX >> 20));
     }
     Ok(bytes)
 }
 
 fn has_project(bytes: &[u8]) -> bool {
     String::from_utf8_lossy(bytes).contains("<project")
-}
-
-fn invalid(sentence: String) -> Rejection {
-    Rejection::new(RejectionKind::Invalid, sentence)
 }
 
 #[cfg(test)]

@@ -7,10 +7,11 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
+use cratekeeper_domain::Rejection;
 use cratekeeper_domain::limits::{
     AUDIT_BYTES_MAX, AUDIT_DEPTH_MAX, AUDIT_PACKAGE_VERSIONS_MAX, AUDIT_VALUES_MAX,
 };
-use cratekeeper_domain::{Rejection, RejectionKind};
+use cratekeeper_domain::rejection::invalid;
 use flate2::read::GzDecoder;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -133,7 +134,7 @@ fn unpack(body: &[u8]) -> Result<Cow<'_, [u8]>, Rejection> {
         let mut unpacked = Vec::new();
         let mut decoder = GzDecoder::new(body).take(AUDIT_BYTES_MAX as u64 + 1);
         if decoder.read_to_end(&mut unpacked).is_err() {
-            return super::invalid("invalid request: its compression is corrupt");
+            return invalid("invalid request: its compression is corrupt");
         }
         json = Cow::Owned(unpacked);
     }
@@ -146,7 +147,7 @@ fn unpack(body: &[u8]) -> Result<Cow<'_, [u8]>, Rejection> {
 fn too_large<T>(maximum: &str) -> Result<T, Rejection> {
     let sentence =
         format!("the audit is too large: maximum {maximum}. Audit fewer projects together");
-    Err(Rejection::new(RejectionKind::TooLarge, sentence))
+    Err(Rejection::too_large(sentence))
 }
 
 #[cfg(test)]

@@ -4,10 +4,9 @@
 use base64::Engine;
 use base64::alphabet::STANDARD;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use cratekeeper_domain::Rejection;
 use cratekeeper_domain::limits::NPM_DOCUMENT_BYTES_MAX;
-use cratekeeper_domain::{Rejection, RejectionKind};
-
-use super::invalid;
+use cratekeeper_domain::rejection::{invalid, too_large};
 
 /// `serde_json` allows the same depth.
 const DEPTH_MAX: usize = 127;
@@ -223,12 +222,9 @@ impl Body {
 
     fn keep(&mut self, bytes: &[u8]) -> Result<(), Rejection> {
         if NPM_DOCUMENT_BYTES_MAX < self.document.len() + bytes.len() {
-            return Err(Rejection::new(
-                RejectionKind::TooLarge,
-                format!(
-                    "the request is too large: maximum {} MiB without the tarball",
-                    NPM_DOCUMENT_BYTES_MAX >> 20
-                ),
+            return too_large(format!(
+                "the request is too large: maximum {} MiB without the tarball",
+                NPM_DOCUMENT_BYTES_MAX >> 20
             ));
         }
         self.document.extend_from_slice(bytes);

@@ -6,13 +6,14 @@ use std::io::Read;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use cratekeeper_domain::limits::{DESCRIPTION_CHARS_MAX, FACTS_BYTES_MAX};
-use cratekeeper_domain::{OtherHashes, PackageId, Rejection, RejectionKind, shown};
+use cratekeeper_domain::rejection::{invalid, too_large};
+use cratekeeper_domain::{OtherHashes, PackageId, Rejection, shown};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::manifest::Manifest;
 use super::tarball::Contents;
-use super::{clean_version, file_name, id, invalid, not_json, tag, tarball};
+use super::{clean_version, file_name, id, not_json, tag, tarball};
 use crate::package::ValidatedFile;
 
 #[derive(Debug)]
@@ -119,12 +120,9 @@ pub(super) fn describe(
     let words: Vec<&str> = description.split_whitespace().collect();
     let facts = manifest.facts(contents);
     if FACTS_BYTES_MAX < facts.len() {
-        return Err(Rejection::new(
-            RejectionKind::TooLarge,
-            format!(
-                "the package.json is too large: maximum {} KiB for its dependencies and other fields that clients read",
-                FACTS_BYTES_MAX >> 10
-            ),
+        return too_large(format!(
+            "the package.json is too large: maximum {} KiB for its dependencies and other fields that clients read",
+            FACTS_BYTES_MAX >> 10
         ));
     }
     Ok(ValidatedFile {
@@ -145,6 +143,8 @@ mod tests {
 
     use super::super::request::Request;
     use super::super::tarball::tests::tarball;
+    use cratekeeper_domain::RejectionKind;
+
     use super::*;
 
     fn publication(manifest: Value, tags: Value) -> Result<Publication, Rejection> {

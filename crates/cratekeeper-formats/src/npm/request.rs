@@ -2,17 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_domain::{
-    Mark, Package, PackageId, PackageVersion, Rejection, RejectionKind, VersionMark, shown,
-};
+use cratekeeper_domain::rejection::invalid;
+use cratekeeper_domain::{Mark, Package, PackageId, PackageVersion, Rejection, VersionMark, shown};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::document::lasting_warning;
+use super::not_json;
 use super::publication::Publication;
-use super::{invalid, not_json};
 
 pub enum Request {
     Publish(Box<Publication>),
@@ -137,9 +136,7 @@ impl Change {
     ) -> Result<&BTreeMap<String, String>, Rejection> {
         self.versions.as_ref().ok_or_else(|| {
             let command = self.owner_command(package);
-            Rejection::new(
-                RejectionKind::Forbidden,
-                format!(
+            Rejection::forbidden(format!(
                     "npm can change neither owners nor stars of `{}` here; for owners, run `cratekeeper owner {}`",
                     id.name(),
                     command.replacen(' ', &format!(" {id} "), 1),

@@ -1,10 +1,9 @@
 //! Names of versions, such as `latest`. They appear in URLs, and in the place of a version.
 
 use cratekeeper_domain::limits::TAG_CHARS_MAX;
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Rejection, shown};
 use semver::VersionReq;
-
-use super::invalid;
 
 pub fn validate(tag: &str) -> Result<(), Rejection> {
     // What npm allows in a URL without escaping it.

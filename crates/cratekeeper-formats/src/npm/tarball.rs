@@ -3,11 +3,12 @@
 use std::io::{self, BufRead, BufReader, Read};
 
 use cratekeeper_domain::limits::MANIFEST_BYTES_MAX;
+use cratekeeper_domain::rejection::{invalid, too_large};
 use cratekeeper_domain::{Rejection, decode_text, shown};
 use flate2::bufread::GzDecoder;
 
 use crate::archive::paths::Paths;
-use crate::archive::{invalid, tar, too_large, unpacked_bytes_max};
+use crate::archive::{tar, unpacked_bytes_max};
 
 const MANIFEST: &str = "package.json";
 

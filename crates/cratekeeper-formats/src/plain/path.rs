@@ -4,8 +4,9 @@ use cratekeeper_domain::format::plain::{
     LATEST, OwnPath, PlainOrder, is_like_version, is_prerelease,
 };
 use cratekeeper_domain::limits::FILE_NAME_CHARS_MAX;
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{
-    Checksum, Format, Mark, Package, PackageId, PackageVersion, Rejection, RejectionKind, shown,
+    Checksum, Format, Mark, Package, PackageId, PackageVersion, Rejection, shown,
 };
 
 use crate::maven::completion::is_completion;
@@ -40,23 +41,19 @@ pub fn check_name(name: &str) -> Result<(), Rejection> {
         || name.split('/').any(|it| matches!(it, "" | "." | ".."))
         || name.contains(is_forbidden)
     {
-        return Err(invalid(format!(
+        return invalid(format!(
             "invalid file name `{}`: expected at most {FILE_NAME_CHARS_MAX} characters, without `..`, backslashes and control characters",
             shown(name)
-        )));
+        ));
     }
     // Backups and pages skip files with such names.
     if is_completion(name) {
-        return Err(invalid(format!(
+        return invalid(format!(
             "invalid file name `{}`: it is reserved. Rename the file",
             shown(name)
-        )));
+        ));
     }
     Ok(())
-}
-
-fn invalid(sentence: String) -> Rejection {
-    Rejection::new(RejectionKind::Invalid, sentence)
 }
 
 /// Returns the path at which clients get a file, such as `/files/firmware/pump/2.1.0/read%20me.txt`.

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use cratekeeper_domain::{Format, PublicId, Rejection, RejectionKind, shown};
+use cratekeeper_domain::{Format, PublicId, Rejection, shown};
 
 use super::inventory::Inventory;
 use super::versions::PublicVersions;
@@ -147,5 +147,5 @@ impl<D> MergeOutcome<D> {
 
 pub(crate) fn invalid(problem: impl Display) -> Rejection {
     let sentence = format!("invalid document: {}", shown(&problem.to_string()));
-    Rejection::new(RejectionKind::Invalid, sentence)
+    Rejection::invalid(sentence)
 }

@@ -3,10 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use cratekeeper_domain::rejection::{invalid, too_large};
 use cratekeeper_domain::{Checksum, Rejection, shown};
 use memchr::memmem::{self, Finder};
-
-use crate::archive::{invalid, too_large};
 
 /// The field with the file.
 const FILE: &str = "content";

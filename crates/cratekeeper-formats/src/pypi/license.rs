@@ -3,11 +3,12 @@
 use std::io::{BufReader, Read, Seek};
 
 use cratekeeper_domain::limits::PYTHON_METADATA_BYTES_MAX;
+use cratekeeper_domain::rejection::invalid;
 use flate2::bufread::GzDecoder;
 
 use super::metadata::header;
 use super::wheel::{self, WHEEL_ENDING};
-use crate::archive::{invalid, tar, unpacked_bytes_max};
+use crate::archive::{tar, unpacked_bytes_max};
 
 /// Many packages have the whole text of their license in the old field.
 const LICENSE_BYTES_MAX: usize = 200;

@@ -1,10 +1,10 @@
 //! The metadata of a package: `METADATA` in wheels, and `PKG-INFO` in source archives. All versions of this format have the same header fields.
 
 use cratekeeper_domain::limits::DESCRIPTION_CHARS_MAX;
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Format, NeededPackage, PackageId, PythonVersion, Rejection, decode_text};
 
 use super::needs::requirement;
-use crate::archive::invalid;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Metadata {

@@ -6,6 +6,7 @@ pub(crate) mod import;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 
 use cratekeeper_domain::limits::PYTHON_METADATA_BYTES_MAX;
+use cratekeeper_domain::rejection::{invalid, too_large};
 use cratekeeper_domain::{Format, PackageId, PythonVersion, Rejection, shown};
 use flate2::bufread::GzDecoder;
 use rawzip::ReaderAt;
@@ -15,7 +16,7 @@ use super::form::Fields;
 use super::metadata::Metadata;
 use crate::archive::paths::Paths;
 use crate::archive::zip::Zip;
-use crate::archive::{Arrival, invalid, tar, too_large, unpacked_bytes_max, zip};
+use crate::archive::{Arrival, tar, unpacked_bytes_max, zip};
 use crate::needs::{StoredNeed, stored};
 use crate::package::{SmallFile, ValidatedFile};
 use file_name::Kind;

@@ -3,10 +3,11 @@
 use std::io::{Read, Seek};
 
 use cratekeeper_domain::Rejection;
+use cratekeeper_domain::rejection::{invalid, too_large};
 use flate2::read::DeflateDecoder;
 use rawzip::{CompressionMethod, RECOMMENDED_BUFFER_SIZE, ZipArchive};
 
-use crate::archive::{corrupt, invalid, too_large};
+use crate::archive::corrupt;
 
 pub const WHEEL_ENDING: &str = ".whl";
 /// Larger than for uploads, because no one here can shorten the readme of a public package.

@@ -8,7 +8,7 @@ use xmlparser::{ElementEnd, Token, Tokenizer};
 
 use super::Syntax;
 use super::merge::is_comment;
-use super::syntax::{indentation, invalid, invalid_line, line_at, remove, replace};
+use super::syntax::{indentation, invalid_line, line_at, remove, replace};
 
 const LISTS: [&str; 3] = ["mirrors", "profiles", "servers"];
 const DEPTH_MAX: usize = 64;
@@ -135,5 +135,5 @@ fn parse(text: &str) -> Result<Element<'_>, Rejection> {
         }
     }
     root.filter(|element| element.name == "settings")
-        .ok_or_else(|| invalid("it has no complete element <settings>"))
+        .ok_or_else(|| Rejection::invalid("it has no complete element <settings>"))
 }

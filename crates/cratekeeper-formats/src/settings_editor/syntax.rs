@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use cratekeeper_domain::{Rejection, RejectionKind};
+use cratekeeper_domain::Rejection;
+use cratekeeper_domain::rejection::invalid;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
@@ -47,12 +48,12 @@ impl Syntax {
     pub(super) fn read(self, original: &str) -> Result<Json, Rejection> {
         let is_strict = matches!(self, Syntax::Pip | Syntax::GoEnv | Syntax::Netrc);
         if is_strict && original.starts_with(BYTE_ORDER_MARK) {
-            return Err(invalid(
+            return invalid(
                 "it begins with a byte order mark, which its client cannot read. Save it as UTF-8 without BOM",
-            ));
+            );
         }
         if original.contains('\0') {
-            return Err(invalid("it is not text. Save it as UTF-8"));
+            return invalid("it is not text. Save it as UTF-8");
         }
 
         let text = normalize(original);
@@ -69,7 +70,7 @@ impl Syntax {
         match content {
             Json::Null if self != Syntax::Plain => Ok(serde_json::json!({})),
             Json::Null | Json::Object(_) => Ok(content),
-            _ => Err(invalid("it does not consist of keys and values")),
+            _ => invalid("it does not consist of keys and values"),
         }
     }
 
@@ -90,7 +91,7 @@ impl Syntax {
             Syntax::Netrc => netrc::write(&text, key, value),
             Syntax::Plain => Some(plain.unwrap_or_default().to_owned()),
         };
-        edited.ok_or_else(|| invalid("its layout does not allow a safe change"))
+        edited.ok_or_else(|| Rejection::invalid("its layout does not allow a safe change"))
     }
 
     /// Returns how a comment begins and ends.
@@ -133,7 +134,7 @@ impl Syntax {
                 Ok(filled.map(str::to_owned).collect())
             }
             Some(other) => Vec::deserialize(other)
-                .map_err(|_| invalid("one of its lists does not consist of texts")),
+                .map_err(|_| Rejection::invalid("one of its lists does not consist of texts")),
         }
     }
 }
@@ -144,12 +145,8 @@ fn normalize(text: &str) -> String {
     lines.flat_map(|line| [line, "\n"]).collect()
 }
 
-pub(super) fn invalid(sentence: impl Into<String>) -> Rejection {
-    Rejection::new(RejectionKind::Invalid, sentence)
-}
-
 pub(super) fn invalid_line(number: usize, language: &str) -> Rejection {
-    invalid(format!("line {number} is not valid {language}"))
+    Rejection::invalid(format!("line {number} is not valid {language}"))
 }
 
 /// Returns the number of the line that contains this byte, from 1.

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Target, marking};
-use crate::decide::{Decision, conflict, missing};
+use crate::decide::Decision;
 use crate::event::{Event, ImageEvent};
 use crate::image::ContentDigest;
 use crate::limits::{RELEASE_TAGS_PER_COMMAND_MAX, TAGS_PER_REMOVAL_MAX};
 use crate::name::{ImageName, StreamId};
-use crate::rejection::{Rejection, invalid};
+use crate::rejection::{Rejection, conflict, invalid, missing};
 use crate::state::TaggedManifest;
 
 pub(super) fn delete(

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Target, marking};
+use crate::decide::Decision;
 use crate::decide::new_names::must_be_ours;
 use crate::decide::packages::{must_fit, removed};
-use crate::decide::{Decision, missing};
 use crate::event::PackageEvent;
 use crate::package::Mark;
-use crate::rejection::{Rejection, shown};
+use crate::rejection::{Rejection, missing, shown};
 
 pub(super) fn delete(target: &Target<'_>, due: &BTreeMap<&str, &str>) -> Vec<PackageEvent> {
     let deleted = due.iter().flat_map(|(&version, &rule)| {

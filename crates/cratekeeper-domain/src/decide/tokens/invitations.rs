@@ -6,9 +6,9 @@ use super::{
 };
 use crate::command::IssueToken;
 use crate::decide::accounts::existing;
-use crate::decide::{Caller, Decision, conflict, forbidden};
+use crate::decide::{Caller, Decision};
 use crate::event::AccountEvent;
-use crate::rejection::{Rejection, RejectionKind};
+use crate::rejection::{Rejection, conflict, forbidden, unauthenticated};
 use crate::state::{Account, Token, View};
 use crate::timestamp::Timestamp;
 
@@ -70,13 +70,12 @@ fn revoked(token: &Token) -> AccountEvent {
 }
 
 fn must_be_open(invitation: &Token, now_ms: u64) -> Result<(), Rejection> {
-    let refuse = |sentence| Err(Rejection::new(RejectionKind::Unauthenticated, sentence));
     match invitation.expires_at_ms {
-        _ if invitation.revoked => refuse(
+        _ if invitation.revoked => unauthenticated(
             "this invitation was already used, or replaced by a newer one; ask an administrator for another one"
                 .to_owned(),
         ),
-        Some(end) if end <= now_ms => refuse(format!(
+        Some(end) if end <= now_ms => unauthenticated(format!(
             "this invitation expired at {}; ask an administrator for another one",
             Timestamp(end).whole_seconds(),
         )),

@@ -4,10 +4,10 @@
 use super::{must_not_exceed, responsible_for};
 use crate::access::grant::reaches;
 use crate::access::{Scope, TrustedPipeline};
+use crate::decide::Caller;
 use crate::decide::ownership::existing;
-use crate::decide::{Caller, forbidden, missing};
 use crate::name::{Owner, PackageId, Pattern};
-use crate::rejection::Rejection;
+use crate::rejection::{Rejection, forbidden, missing};
 use crate::state::{Ownership, TrustedJobs, View};
 
 /// Returns the crates that the caller lets the jobs of someone else publish, if nothing else changes. The pipeline may already name them.

@@ -12,7 +12,7 @@ use super::{BoundedReader, Bounds};
 use crate::krate::licenses::license_in;
 use crate::krate::version::Version;
 use crate::limits::MANIFEST_BYTES_MAX;
-use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+use crate::rejection::{Rejection, invalid, shown, too_large};
 use pax::Extension;
 
 /// No system has longer paths.
@@ -44,11 +44,8 @@ pub fn validate_mirrored_tarball(
     let mut unpacked = archive.into_inner();
     let ended = walked.and_then(|()| must_end(&mut unpacked));
     if unpacked.exceeded {
-        return Err(Rejection::new(
-            RejectionKind::TooLarge,
-            format!(
-                "the tarball unpacks to more than {bytes_max} bytes, which cargo does not allow"
-            ),
+        return too_large(format!(
+            "the tarball unpacks to more than {bytes_max} bytes, which cargo does not allow"
         ));
     }
     ended?;
@@ -176,13 +173,10 @@ fn content<R: Read>(entry: &mut tar::Entry<'_, R>, bytes_max: u64) -> Result<Vec
         entry.read_to_end(&mut content).map_err(unreadable)?;
         return Ok(content);
     }
-    Err(Rejection::new(
-        RejectionKind::TooLarge,
-        format!(
-            "the tarball's `{}` is too large: {} bytes, maximum {bytes_max}",
-            shown(&String::from_utf8_lossy(&entry.header().path_bytes())),
-            entry.size(),
-        ),
+    too_large(format!(
+        "the tarball's `{}` is too large: {} bytes, maximum {bytes_max}",
+        shown(&String::from_utf8_lossy(&entry.header().path_bytes())),
+        entry.size(),
     ))
 }
 
@@ -221,13 +215,10 @@ fn ambiguous<T>(why: &str) -> Result<T, Rejection> {
 }
 
 fn unreadable(error: std::io::Error) -> Rejection {
-    Rejection::new(
-        RejectionKind::Invalid,
-        format!(
-            "the tarball is corrupt or not a gzipped tar archive ({})",
-            shown(&error.to_string()),
-        ),
-    )
+    Rejection::invalid(format!(
+        "the tarball is corrupt or not a gzipped tar archive ({})",
+        shown(&error.to_string()),
+    ))
 }
 
 #[cfg(test)]

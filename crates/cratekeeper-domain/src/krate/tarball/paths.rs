@@ -11,7 +11,7 @@ use icu_normalizer::DecomposingNormalizerBorrowed;
 use crate::krate::version::Version;
 use crate::limits::{PATH_BYTES_MAX, PATHS_BYTES_MAX};
 use crate::name::crate_name::WINDOWS_DEVICES;
-use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+use crate::rejection::{Rejection, invalid, shown, too_large};
 
 /// First paths found that some systems cannot unpack as they are.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -130,10 +130,9 @@ impl Paths {
         const ENTRY_BYTES: usize = 96;
         self.seen_bytes += below.len() + ENTRY_BYTES;
         if self.seen_bytes > PATHS_BYTES_MAX {
-            return Err(Rejection::new(
-                RejectionKind::TooLarge,
+            return too_large(
                 "the tarball has too many long paths; leave out files that users do not need (`exclude` in Cargo.toml)",
-            ));
+            );
         }
         let folded = folded(below);
         let mut hasher = DefaultHasher::new();

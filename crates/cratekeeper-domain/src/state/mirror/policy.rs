@@ -14,7 +14,7 @@ use crate::mirror::{
 };
 use crate::name::crate_name::canonicalize;
 use crate::name::{Pattern, PublicId, UpstreamCrateId};
-use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+use crate::rejection::{Rejection, conflict, invalid, shown};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Policy {
@@ -129,8 +129,7 @@ impl Policy {
         if seen.is_none_or(|seen| seen == self.changed) {
             return Ok(());
         }
-        Err(Rejection::new(
-            RejectionKind::Outdated,
+        Err(Rejection::outdated(
             "the policy has changed since you read it; read it again, and repeat your change",
         ))
     }
@@ -147,11 +146,8 @@ impl Policy {
         if after <= imported {
             return Ok(());
         }
-        Err(Rejection::new(
-            RejectionKind::Conflict,
-            format!(
-                "a bundle is missing: this one begins after sequence {after}, but the last imported one ended at {imported}. First import the bundle that `cratekeeper upstream export --after {imported}` creates"
-            ),
+        conflict(format!(
+            "a bundle is missing: this one begins after sequence {after}, but the last imported one ended at {imported}. First import the bundle that `cratekeeper upstream export --after {imported}` creates"
         ))
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_domain::{ContentDigest, ManifestType, Rejection, RejectionKind};
+use cratekeeper_domain::{ContentDigest, ManifestType, Rejection};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -72,7 +72,7 @@ impl Manifest {
         let sizes: Sizes = serde_json::from_slice(text).map_err(invalid)?;
         if sizes.schema_version == Some(1) {
             let sentence = "it has Docker's schema 1, which is not supported. Use a newer tag";
-            return Err(Rejection::new(RejectionKind::Invalid, sentence));
+            return Err(Rejection::invalid(sentence));
         }
         let implied = match sizes.manifests {
             Some(_) => ManifestType::OciIndex,

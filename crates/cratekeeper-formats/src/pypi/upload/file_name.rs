@@ -1,8 +1,8 @@
 //! Names of wheels and source archives. Clients find out the package, its version and the supported systems from them.
 
+use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Format, PackageId, PythonVersion, Rejection, shown};
 
-use crate::archive::invalid;
 use crate::pypi::metadata::Metadata;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
