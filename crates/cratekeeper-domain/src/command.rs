@@ -19,6 +19,7 @@ use crate::event::{Event, PolicyEvent, UpstreamEvent};
 use crate::feature_level::Feature;
 use crate::format::Format;
 use crate::krate::{ImportedVersion, StoredDocs, Version, VersionFacts};
+use crate::macros::from_variants;
 use crate::mirror::{Advisory, PackedLines, Rule, UsedVersion};
 use crate::name::{
     CrateName, IdentityHash, Login, Owner, PackageId, Pattern, SessionId, StreamId, TeamName,
@@ -68,6 +69,24 @@ pub enum Command {
     Sbom(SbomCommand),
     Audit(AuditCommand),
 }
+
+from_variants! { Command {
+    Crate(CrateCommand),
+    Account(AccountCommand),
+    Installation(InstallationCommand),
+    Upstream(UpstreamCommand),
+    Policy(PolicyCommand),
+    Use(RecordUses),
+    Access(AccessCommand),
+    Session(SessionCommand),
+    Image(ImageCommand),
+    Package(PackageCommand),
+    Public(PublicCommand),
+    Release(ReleaseCommand),
+    Storage(StorageCommand),
+    Sbom(SbomCommand),
+    Audit(AuditCommand),
+} }
 
 /// Changes one crate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -338,78 +357,6 @@ pub struct BeginJob {
 /// Records which versions of mirrored crates the caller has downloaded. The cluster itself issues this, in the name of the caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordUses(pub Vec<UsedVersion>);
-
-impl From<CrateCommand> for Command {
-    fn from(command: CrateCommand) -> Command {
-        Command::Crate(command)
-    }
-}
-
-impl From<AccountCommand> for Command {
-    fn from(command: AccountCommand) -> Command {
-        Command::Account(command)
-    }
-}
-
-impl From<InstallationCommand> for Command {
-    fn from(command: InstallationCommand) -> Command {
-        Command::Installation(command)
-    }
-}
-
-impl From<UpstreamCommand> for Command {
-    fn from(command: UpstreamCommand) -> Command {
-        Command::Upstream(command)
-    }
-}
-
-impl From<PolicyCommand> for Command {
-    fn from(command: PolicyCommand) -> Command {
-        Command::Policy(command)
-    }
-}
-
-impl From<RecordUses> for Command {
-    fn from(command: RecordUses) -> Command {
-        Command::Use(command)
-    }
-}
-
-impl From<AccessCommand> for Command {
-    fn from(command: AccessCommand) -> Command {
-        Command::Access(command)
-    }
-}
-
-impl From<SessionCommand> for Command {
-    fn from(command: SessionCommand) -> Command {
-        Command::Session(command)
-    }
-}
-
-impl From<ImageCommand> for Command {
-    fn from(command: ImageCommand) -> Command {
-        Command::Image(command)
-    }
-}
-
-impl From<PackageCommand> for Command {
-    fn from(command: PackageCommand) -> Command {
-        Command::Package(command)
-    }
-}
-
-impl From<ReleaseCommand> for Command {
-    fn from(command: ReleaseCommand) -> Command {
-        Command::Release(command)
-    }
-}
-
-impl From<StorageCommand> for Command {
-    fn from(command: StorageCommand) -> Command {
-        Command::Storage(command)
-    }
-}
 
 impl Command {
     /// Returns the command that repeats these events of a stream in another registry. Returns `None` for streams that cannot be imported.

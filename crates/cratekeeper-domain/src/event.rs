@@ -9,6 +9,7 @@ use crate::access::{Claims, Job, NameOwner, Role, Scope, TokenHash, TrustedPipel
 use crate::checksum::Checksum;
 use crate::image::{ContentDigest, ImageManifest};
 use crate::krate::{StoredDocs, Version, VersionFacts};
+use crate::macros::from_variants;
 use crate::mirror::{Advisory, FetchedFile, FirstSeen, PackedLines, Rule};
 use crate::name::{
     CrateName, IdentityHash, ImageName, Login, ObjectId, Owner, PackageId, Pattern, PublicId,
@@ -42,6 +43,26 @@ pub enum Event {
     Audit(AuditEvent),
     Findings(FindingsEvent),
 }
+
+from_variants! { Event {
+    Crate(CrateEvent),
+    Account(AccountEvent),
+    Installation(InstallationEvent),
+    Upstream(UpstreamEvent),
+    Policy(PolicyEvent),
+    Use(UseEvent),
+    Access(AccessEvent),
+    Identity(IdentityEvent),
+    Session(SessionEvent),
+    Ownership(OwnershipEvent),
+    Package(PackageEvent),
+    Image(ImageEvent),
+    Public(PublicEvent),
+    Storage(StorageEvent),
+    Sbom(SbomEvent),
+    Audit(AuditEvent),
+    Findings(FindingsEvent),
+} }
 
 /// An event in the stream of a crate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -471,90 +492,6 @@ impl Event {
     /// Returns whether this event replaces everything before it in its stream, so that a fold can start here.
     pub fn replaces_earlier(&self) -> bool {
         matches!(self, Event::Upstream(UpstreamEvent::IndexRead { all: true, .. }))
-    }
-}
-
-impl From<CrateEvent> for Event {
-    fn from(event: CrateEvent) -> Event {
-        Event::Crate(event)
-    }
-}
-
-impl From<AccountEvent> for Event {
-    fn from(event: AccountEvent) -> Event {
-        Event::Account(event)
-    }
-}
-
-impl From<InstallationEvent> for Event {
-    fn from(event: InstallationEvent) -> Event {
-        Event::Installation(event)
-    }
-}
-
-impl From<UpstreamEvent> for Event {
-    fn from(event: UpstreamEvent) -> Event {
-        Event::Upstream(event)
-    }
-}
-
-impl From<PolicyEvent> for Event {
-    fn from(event: PolicyEvent) -> Event {
-        Event::Policy(event)
-    }
-}
-
-impl From<UseEvent> for Event {
-    fn from(event: UseEvent) -> Event {
-        Event::Use(event)
-    }
-}
-
-impl From<AccessEvent> for Event {
-    fn from(event: AccessEvent) -> Event {
-        Event::Access(event)
-    }
-}
-
-impl From<IdentityEvent> for Event {
-    fn from(event: IdentityEvent) -> Event {
-        Event::Identity(event)
-    }
-}
-
-impl From<SessionEvent> for Event {
-    fn from(event: SessionEvent) -> Event {
-        Event::Session(event)
-    }
-}
-
-impl From<OwnershipEvent> for Event {
-    fn from(event: OwnershipEvent) -> Event {
-        Event::Ownership(event)
-    }
-}
-
-impl From<PackageEvent> for Event {
-    fn from(event: PackageEvent) -> Event {
-        Event::Package(event)
-    }
-}
-
-impl From<ImageEvent> for Event {
-    fn from(event: ImageEvent) -> Event {
-        Event::Image(event)
-    }
-}
-
-impl From<PublicEvent> for Event {
-    fn from(event: PublicEvent) -> Event {
-        Event::Public(event)
-    }
-}
-
-impl From<StorageEvent> for Event {
-    fn from(event: StorageEvent) -> Event {
-        Event::Storage(event)
     }
 }
 

@@ -13,6 +13,7 @@ mod id_text;
 mod image;
 mod krate;
 pub mod limits;
+mod macros;
 mod mirror;
 mod name;
 mod package;

@@ -1,6 +1,5 @@
 //! Commands about lists of contents, dismissals and reported findings.
 
-use super::Command;
 use crate::audit::{Dismissal, FindingsReport, SbomObject, SbomOrigin};
 use crate::format::Ecosystem;
 use crate::image::ContentDigest;
@@ -59,14 +58,3 @@ impl SbomCommand {
     }
 }
 
-impl From<SbomCommand> for Command {
-    fn from(command: SbomCommand) -> Command {
-        Command::Sbom(command)
-    }
-}
-
-impl From<AuditCommand> for Command {
-    fn from(command: AuditCommand) -> Command {
-        Command::Audit(command)
-    }
-}

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use super::Command;
 use crate::checksum::Checksum;
 use crate::feature_level::Feature;
 use crate::mirror::{UnusedFile, UsedFile};
@@ -36,12 +35,6 @@ pub struct ReportedVersion {
     pub version: String,
     pub advisories: Vec<String>,
     pub rule: Option<String>,
-}
-
-impl From<PublicCommand> for Command {
-    fn from(command: PublicCommand) -> Command {
-        Command::Public(command)
-    }
 }
 
 impl PublicCommand {

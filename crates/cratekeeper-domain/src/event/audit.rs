@@ -48,19 +48,19 @@ impl SbomEvent {
     }
 
     pub fn in_stream(self, package: &PackageId) -> (StreamId, Event) {
-        (StreamId::Sbom(package.clone()), Event::Sbom(self))
+        (StreamId::Sbom(package.clone()), self.into())
     }
 }
 
 impl AuditEvent {
     pub fn in_stream(self) -> (StreamId, Event) {
-        (StreamId::Audit, Event::Audit(self))
+        (StreamId::Audit, self.into())
     }
 }
 
 impl FindingsEvent {
     pub fn in_stream(self) -> (StreamId, Event) {
-        (StreamId::Findings, Event::Findings(self))
+        (StreamId::Findings, self.into())
     }
 }
 

@@ -1,12 +1,15 @@
 //! Crate names, as published and in canonical form (lower case, `-` → `_`). The canonical form must be unique.
 
 use crate::limits::NAME_CHARS_MAX;
+use crate::macros::text_name;
 use crate::rejection::{Rejection, invalid, shown};
 
 /// 1 to 64 characters of `A-Z a-z 0-9 - _`, starting with a letter. Reserved names are accepted here and rejected when a crate is created.
 /// Names are stored in events, so a later release must accept everything that this one accepts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CrateName(String);
+
+text_name!(CrateName);
 
 impl CrateName {
     pub fn parse(text: &str) -> Result<CrateName, Rejection> {
@@ -35,9 +38,6 @@ impl CrateName {
         }
         Ok(CrateName(text.to_owned()))
     }
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
     pub fn canonical(&self) -> CanonicalName {
         CanonicalName(canonicalize(&self.0))
     }
@@ -58,14 +58,10 @@ impl CrateName {
     }
 }
 
-impl std::fmt::Display for CrateName {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CanonicalName(String);
+
+text_name!(CanonicalName);
 
 impl CanonicalName {
     /// Accepts only names that are already canonical, as they are stored.
@@ -79,18 +75,9 @@ impl CanonicalName {
         }
         Ok(canonical)
     }
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
     /// Only for a text that is known to be the name of a crate, such as its ID.
     pub(super) fn of_valid(name: &str) -> CanonicalName {
         CanonicalName(canonicalize(name))
-    }
-}
-
-impl std::fmt::Display for CanonicalName {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
     }
 }
 

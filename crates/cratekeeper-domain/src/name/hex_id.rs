@@ -19,16 +19,9 @@ macro_rules! hex_id {
                 }
                 $crate::rejection::invalid($error)
             }
-            pub fn as_str(&self) -> &str {
-                &self.0
-            }
         }
 
-        impl std::fmt::Display for $name {
-            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                f.write_str(&self.0)
-            }
-        }
+        $crate::macros::text_name!($name);
     };
 }
 

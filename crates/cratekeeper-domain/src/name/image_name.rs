@@ -1,11 +1,14 @@
 //! Names of images. An image is what OCI calls a repository.
 
 use crate::limits::IMAGE_NAME_CHARS_MAX;
+use crate::macros::text_name;
 use crate::rejection::{Rejection, invalid, shown};
 
 /// Lower-case parts that are separated by `/`, such as `platform/api`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ImageName(String);
+
+text_name!(ImageName);
 
 impl ImageName {
     pub fn parse(text: &str) -> Result<ImageName, Rejection> {
@@ -30,10 +33,6 @@ impl ImageName {
         ImageName::parse(&format!("{text}0")).is_ok()
     }
 
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-
     /// Returns the first part of a name with several. It can be the name of a team.
     pub fn group(&self) -> Option<&str> {
         self.0.split_once('/').map(|(group, _)| group)
@@ -47,12 +46,6 @@ fn is_part(text: &str) -> bool {
     text.starts_with(is_plain)
         && text.ends_with(is_plain)
         && separators.all(|it| matches!(it, "." | "_" | "__") || it.chars().all(|c| c == '-'))
-}
-
-impl std::fmt::Display for ImageName {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
-    }
 }
 
 #[cfg(test)]

@@ -1,12 +1,15 @@
 //! Logins: the names of accounts.
 
 use crate::limits::LOGIN_CHARS_MAX;
+use crate::macros::text_name;
 use crate::rejection::{Rejection, invalid};
 
 /// 1 to 64 characters of `a-z 0-9 - _ .`, starting with a letter or digit. `:` is reserved for namespaces.
 /// Logins are stored in events, so a later release must accept everything that this one accepts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Login(String);
+
+text_name!(Login);
 
 impl Login {
     pub fn parse(text: &str) -> Result<Login, Rejection> {
@@ -29,15 +32,6 @@ impl Login {
             _ => '-',
         });
         letters.collect()
-    }
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-}
-
-impl std::fmt::Display for Login {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
     }
 }
 

@@ -6,6 +6,7 @@ use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 
 use crate::format::{Format, names, npm};
+use crate::macros::text_name;
 use crate::name::crate_name::{CanonicalName, CrateName, canonicalize};
 use crate::name::image_name::ImageName;
 use crate::name::team_name::TeamName;
@@ -35,6 +36,8 @@ pub(crate) fn one_spelling(text: &str) -> String {
 /// The ID of a crate is its name, in the spelling that messages about it must show. IDs are equal if their canonical forms are.
 #[derive(Debug, Clone)]
 pub struct PackageId(String);
+
+text_name!(PackageId);
 
 impl PackageId {
     pub fn parse(text: &str) -> Result<PackageId, Rejection> {
@@ -73,10 +76,6 @@ impl PackageId {
     /// Returns whether this stands for the file of an upstream, as `file:/pool/a.deb` does. Such a name is always public.
     pub fn is_upstream_path(&self) -> bool {
         self.name().starts_with('/')
-    }
-
-    pub fn as_str(&self) -> &str {
-        &self.0
     }
 
     pub fn format(&self) -> Format {
@@ -151,12 +150,6 @@ fn name_of(id: &str) -> &str {
 /// Returns what follows `a` in the article of this noun.
 fn an(noun: &str) -> &'static str {
     if noun.starts_with("npm") { "n" } else { "" }
-}
-
-impl std::fmt::Display for PackageId {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
-    }
 }
 
 impl PartialEq for PackageId {

@@ -1,6 +1,7 @@
 //! Patterns of package IDs, which limit tokens, trusted pipelines, readers and rules.
 
 use crate::format::{Format, names, plain};
+use crate::macros::text_name;
 use crate::name::crate_name::CrateName;
 use crate::name::image_name::ImageName;
 use crate::name::package_id::{PackageId, canonical_text, one_spelling};
@@ -10,6 +11,8 @@ use crate::rejection::{Rejection, invalid, shown};
 /// form. `file:/pool/*` matches only files of upstreams, `file:firmware/*` only own ones, and `file:*` both.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pattern(String);
+
+text_name!(Pattern);
 
 impl Pattern {
     /// The pattern that matches every crate.
@@ -52,9 +55,6 @@ impl Pattern {
                 format.example(),
             )),
         }
-    }
-    pub fn as_str(&self) -> &str {
-        &self.0
     }
 
     /// Returns whether the pattern limits a token or pipeline to packages that include this one. `*` means all crates. No other format is
@@ -146,12 +146,6 @@ impl Pattern {
             Some(prefix) => name.starts_with(&*canonical_text(prefix)),
             None => name == canonical_text(&self.0),
         }
-    }
-}
-
-impl std::fmt::Display for Pattern {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
     }
 }
 

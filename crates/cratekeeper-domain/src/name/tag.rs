@@ -1,11 +1,14 @@
 //! Tags of images.
 
 use crate::limits::TAG_CHARS_MAX;
+use crate::macros::text_name;
 use crate::rejection::{Rejection, invalid, shown};
 
 /// A name for a manifest, such as `1.4.0` or `latest`. It can be set again.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Tag(String);
+
+text_name!(Tag);
 
 impl Tag {
     pub fn parse(text: &str) -> Result<Tag, Rejection> {
@@ -20,20 +23,10 @@ impl Tag {
         ))
     }
 
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-
     /// Returns whether this is a version such as `1.4.0` or `v1.4.0-rc.1`.
     pub(crate) fn is_version(&self) -> bool {
         let number = self.0.strip_prefix('v').unwrap_or(&self.0);
         semver::Version::parse(number).is_ok()
-    }
-}
-
-impl std::fmt::Display for Tag {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
     }
 }
 

@@ -1,12 +1,15 @@
 //! Names of teams.
 
 use crate::limits::LOGIN_CHARS_MAX;
+use crate::macros::text_name;
 use crate::name::login::Login;
 use crate::rejection::{Rejection, invalid, shown};
 
 /// Follows the rules for logins, because both appear in lists of owners.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TeamName(String);
+
+text_name!(TeamName);
 
 impl TeamName {
     pub fn parse(text: &str) -> Result<TeamName, Rejection> {
@@ -17,14 +20,5 @@ impl TeamName {
                 shown(text),
             )),
         }
-    }
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-}
-
-impl std::fmt::Display for TeamName {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
     }
 }

@@ -4,6 +4,7 @@ use std::borrow::Borrow;
 use std::sync::Arc;
 
 use crate::limits::UPSTREAM_NAME_CHARS_MAX;
+use crate::macros::text_name;
 use crate::name::crate_name::{CanonicalName, CrateName};
 use crate::name::index_path::name_at_index_path;
 use crate::rejection::{Rejection, invalid, shown};
@@ -12,6 +13,8 @@ use crate::rejection::{Rejection, invalid, shown};
 /// must accept everything that this one accepts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct UpstreamName(Arc<str>);
+
+text_name!(UpstreamName);
 
 impl UpstreamName {
     pub fn parse(text: &str) -> Result<UpstreamName, Rejection> {
@@ -26,22 +29,12 @@ impl UpstreamName {
             shown(text),
         ))
     }
-
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
 }
 
 /// Maps by name can be searched for any text.
 impl Borrow<str> for UpstreamName {
     fn borrow(&self) -> &str {
         &self.0
-    }
-}
-
-impl std::fmt::Display for UpstreamName {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
     }
 }
 
