@@ -17,5 +17,5 @@ pub use job::Job;
 pub use namespace::{NameOwner, Namespace};
 pub use role::Role;
 pub use sign_in_rules::SignInRules;
-pub use token::{Scope, TokenHash, TokenText};
+pub use token::{EXCHANGED_PREFIX, Scope, TokenHash, TokenText};
 pub use trusted_pipeline::TrustedPipeline;

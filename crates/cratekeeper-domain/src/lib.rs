@@ -13,6 +13,7 @@ mod id_text;
 mod image;
 mod krate;
 pub mod limits;
+mod loopback;
 mod macros;
 mod mirror;
 mod name;
@@ -32,8 +33,8 @@ mod withdrawal;
 pub mod words;
 
 pub use access::{
-    Claims, Grant, GrantSource, Job, NameOwner, Namespace, Role, Scope, SignInRules, TokenHash,
-    TokenText, TrustedPipeline, pipeline,
+    Claims, EXCHANGED_PREFIX, Grant, GrantSource, Job, NameOwner, Namespace, Role, Scope,
+    SignInRules, TokenHash, TokenText, TrustedPipeline, pipeline,
 };
 pub use audit::{
     AffectedPackage, Dismissal, FindingsReport, ReportSubject, SbomObject, SbomOrigin,
@@ -69,6 +70,7 @@ pub use krate::{
     is_crates_io, is_same_index, leads_out, mark_index_line, mirror_at, render_index_line,
     validate_mirrored_tarball, validate_packed, validate_upload,
 };
+pub use loopback::is_loopback;
 pub use mirror::{
     Advisory, AdvisoryChanges, AdvisoryKind, AdvisoryList, AdvisoryPattern, AdvisoryTimes,
     AdvisoryUpdate, AdvisoryVersion, AffectedRange, ChangedReport, Condition, CrateAdvisories,

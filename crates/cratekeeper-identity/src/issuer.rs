@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use cratekeeper_domain::is_loopback;
 use futures::future::BoxFuture;
 use sha2::{Digest, Sha256};
 use url::Url;
@@ -11,7 +12,7 @@ use url::Url;
 use crate::fault::{IdentityFault, InvalidOption, invalid, shown};
 use crate::latest_keys::{LatestKeys, PublishedKeys};
 use crate::published::Source;
-use crate::requests::{Requests, is_local};
+use crate::requests::Requests;
 use crate::token::{Claims, TokenKind, identity_token_in, must_be_short, unverified_issuer};
 use crate::verified::{Fingerprint, VerifiedToken};
 
@@ -181,7 +182,7 @@ impl IssuerOptions {
         let url = url.filter(|url| match url.scheme() {
             "https" => true,
             // Without encryption, others could replace the keys on the way.
-            "http" => is_local(url) || self.keys_file.is_some(),
+            "http" => is_loopback(url) || self.keys_file.is_some(),
             _ => false,
         });
         let url = url.filter(|url| url.query().is_none() && url.fragment().is_none());

@@ -6,14 +6,14 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use cratekeeper_base::resolve_host;
-use cratekeeper_domain::{decode_text, tidy_pem};
+use cratekeeper_domain::{decode_text, is_loopback, tidy_pem};
 use oauth2::{AsyncHttpClient, HttpRequest, HttpResponse};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::ACCEPT;
 use reqwest::redirect::Policy;
 use reqwest::{Certificate, Client, Request, StatusCode};
 use serde::de::DeserializeOwned;
-use url::{Host, Url};
+use url::Url;
 
 use crate::fault::{IdentityFault, InvalidOption, misconfigured};
 
@@ -51,7 +51,7 @@ impl Requests {
             // A redirect could lead a token to another host.
             .redirect(Policy::none())
             .tls_certs_merge(certificates(ca_file)?);
-        if is_local(issuer) {
+        if is_loopback(issuer) {
             // A proxy cannot reach an issuer on this machine.
             builder = builder.no_proxy();
         }
@@ -161,15 +161,6 @@ fn certificates(ca_file: Option<&Path>) -> Result<Vec<Certificate>, InvalidOptio
         return Err(InvalidOption::new("ca_file", problem));
     }
     Ok(certificates)
-}
-
-pub(crate) fn is_local(url: &Url) -> bool {
-    match url.host() {
-        Some(Host::Ipv4(address)) => address.is_loopback(),
-        Some(Host::Ipv6(address)) => address.is_loopback(),
-        Some(Host::Domain(name)) => name == "localhost",
-        None => false,
-    }
 }
 
 /// Reads a token or a client secret. Callers do this for every use, because the file can change at any time.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use cratekeeper_domain::EXCHANGED_PREFIX;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -16,8 +17,6 @@ pub(crate) const LEEWAY_S: u64 = 60;
 const JOB_HOURS_MAX: u64 = 24;
 /// How long a job can use a token that it has exchanged. Enough for a large workspace.
 const EXCHANGED_LASTS_S: u64 = 3600;
-/// Begins a token that a job has exchanged. The identity token follows, so nodes need to store nothing.
-const EXCHANGED: &str = "ck_job_";
 /// Only tokens of GitHub, and of systems that imitate it, contain this claim.
 const GITHUB_CLAIM: &str = "workflow_ref";
 const LOGOUT_EVENT: &str = "http://schemas.openid.net/event/backchannel-logout";
@@ -50,12 +49,12 @@ struct IssuerClaim {
 
 /// Returns what a client gets for the identity token of a job.
 pub fn exchanged(identity_token: &str) -> String {
-    format!("{EXCHANGED}{identity_token}")
+    format!("{EXCHANGED_PREFIX}{identity_token}")
 }
 
 /// Returns the identity token that a client has sent, and whether the job has exchanged it.
 pub(crate) fn identity_token_in(token: &str) -> (&str, TokenKind) {
-    match token.strip_prefix(EXCHANGED) {
+    match token.strip_prefix(EXCHANGED_PREFIX) {
         Some(token) => (token, TokenKind::Exchanged),
         None => (token, TokenKind::Identity),
     }

@@ -14,6 +14,9 @@ pub struct TokenHash(pub [u8; 32]);
 #[derive(Clone, PartialEq, Eq)]
 pub struct TokenText(String);
 
+/// Begins a token that a job has exchanged. The identity token follows, so nodes need to store nothing.
+pub const EXCHANGED_PREFIX: &str = "ck_job_";
+
 const PREFIX: &str = "ck_";
 /// Base 62 digits of 256 bits.
 const SECRET_CHARS: usize = 43;
@@ -23,7 +26,10 @@ const DIGITS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnop
 
 impl TokenText {
     /// The beginning of every token.
-    pub const PREFIX: &str = PREFIX;
+    pub /// Begins a token that a job has exchanged. The identity token follows, so nodes need to store nothing.
+pub const EXCHANGED_PREFIX: &str = "ck_job_";
+
+const PREFIX: &str = PREFIX;
 
     pub fn from_random(bytes: [u8; 32]) -> TokenText {
         let mut text = String::from(PREFIX);

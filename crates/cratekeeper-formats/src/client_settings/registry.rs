@@ -4,8 +4,8 @@ use std::fmt;
 
 use cratekeeper_api::{SetupNames, SetupUpstream};
 use cratekeeper_domain::rejection::invalid;
-use cratekeeper_domain::{Format, Rejection, shown};
-use url::{Host, Url};
+use cratekeeper_domain::{Format, Rejection, is_loopback, shown};
+use url::Url;
 
 /// Maximum size of a name or a URL.
 const NAME_BYTES_MAX: usize = 512;
@@ -109,20 +109,12 @@ impl Registry {
 
     /// Returns whether clients need an exception: most accept plain HTTP only on their own computer.
     pub fn is_insecure(&self) -> bool {
-        self.is_plain_http() && !self.is_local()
+        self.is_plain_http() && !is_loopback(&self.url)
     }
 
     /// Returns whether other servers are likely on other ports of its host.
     pub fn shares_host(&self) -> bool {
-        self.url.port().is_some() || self.is_local()
-    }
-
-    fn is_local(&self) -> bool {
-        match self.url.host() {
-            Some(Host::Ipv4(address)) => address.is_loopback(),
-            Some(Host::Ipv6(address)) => address.is_loopback(),
-            _ => self.host() == "localhost",
-        }
+        self.url.port().is_some() || is_loopback(&self.url)
     }
 }
 
