@@ -81,6 +81,15 @@ impl Default for Settings {
 /// Events in order, or none if the requested state already exists.
 type Decision<E> = Result<Vec<E>, Rejection>;
 
+/// All that a decision knows in addition to its command. A decision that always needs an account takes a [`Caller`] instead.
+#[derive(Clone, Copy)]
+struct Context<'a> {
+    actor: &'a Actor,
+    view: &'a View,
+    settings: &'a Settings,
+    now_ms: u64,
+}
+
 /// Returns the events that follow from `command`, in order, each with its stream. Returns none if the requested state already
 /// exists. `now_ms` is the leader's clock.
 pub fn decide(
@@ -90,96 +99,69 @@ pub fn decide(
     settings: &Settings,
     now_ms: u64,
 ) -> Decision<(StreamId, Event)> {
-    let caller = || Caller::of(actor, view, settings, now_ms);
+    let context = Context { actor, view, settings, now_ms };
     match command {
-        Command::Crate(command) => {
-            let caller = caller()?;
-            let events = decide_crate(command, &caller, view, settings)?;
-            Ok(all_in(&command.krate().id(), events))
-        }
-        Command::PublishAll(versions) => publish::publish_all(versions, &caller()?, view, settings),
+        Command::Crate(command) => decide_crate(command, &context.caller()?, view),
+        Command::PublishAll(versions) => publish::publish_all(versions, &context.caller()?, view),
         Command::Ownership(package, change) => {
-            let caller = caller()?;
-            let events = ownership::change(change, package, &caller, view)?.into_iter();
-            Ok(events.map(|event| event.in_stream(package)).collect())
+            let events = ownership::change(change, package, &context.caller()?, view)?;
+            Ok(events.into_iter().map(|event| event.in_stream(package)).collect())
         }
-        Command::Image(command) => {
-            if let ImageChange::Clean { blobs } = &command.change
-                && actor.login.is_none()
-            {
-                return Ok(images::clean(&command.image, blobs, view, now_ms));
+        Command::Image(command) => match &command.change {
+            ImageChange::Clean { blobs } if context.is_cluster() => {
+                Ok(images::clean(&command.image, blobs, view, now_ms))
             }
-            let caller = caller()?;
-            images::decide(command, &caller, view)
-        }
+            _ => images::decide(command, &context.caller()?, view),
+        },
         Command::Package(command) => {
-            let events = version_folders::decide(command, &caller()?, view)?;
+            let events = version_folders::decide(command, &context.caller()?, view)?;
             Ok(all_in(&command.package, events))
         }
-        Command::Account(command) => {
-            let events = match command {
-                AccountCommand::IssueToken(issue) if actor.login.is_none() => {
-                    tokens::recover(issue, view)?
-                }
-                // The sign-in provider has reported that the person has signed out.
-                AccountCommand::EndSessions { login } if actor.login.is_none() => {
-                    sessions::end_all(login, view)?
-                }
-                _ => {
-                    let caller = caller()?;
-                    return decide_account(command, &caller, view);
-                }
-            };
-            let (login, events) = (command.login(), events.into_iter());
-            Ok(events.map(|event| event.in_stream(login)).collect())
-        }
-        Command::Access(command) => decide_access(command, &caller()?, view, settings),
+        Command::Account(command) => decide_account(command, context),
+        Command::Access(command) => decide_access(command, &context.caller()?, view),
         Command::Session(command) => match command {
             SessionCommand::SignIn(sign_in) => sign_in::sign_in(sign_in, view, settings, now_ms),
             SessionCommand::BeginJob(begin) => sessions::begin_job(begin, view),
             SessionCommand::End { login, session } => {
-                let caller = caller()?;
-                sessions::end(login, session, &caller, view)
+                sessions::end(login, session, &context.caller()?, view)
             }
         },
-        Command::Installation(command) => {
-            installation::decide(command, actor, view, settings, now_ms)
-        }
+        Command::Installation(command) => installation::decide(command, context),
         Command::Upstream(command) => {
-            let krate = command.krate();
-            let events = upstream::decide(command, actor, view, settings, now_ms)?.into_iter();
-            Ok(events.map(|event| event.in_stream(krate)).collect())
+            let events = upstream::decide(command, context)?;
+            Ok(events.into_iter().map(|event| event.in_stream(command.krate())).collect())
         }
         Command::Policy(command) => {
-            let events = policy::decide(command, actor, view, settings, now_ms)?.into_iter();
-            Ok(events.map(PolicyEvent::in_stream).collect())
+            Ok(policy::decide(command, context)?.into_iter().map(PolicyEvent::in_stream).collect())
         }
         Command::Use(command) => Ok(uses::record(command, actor, view)),
-        Command::Public(command) => public::decide(command, actor, view, settings, now_ms),
-        Command::Release(command) => releases::decide(command, actor, view, settings, now_ms),
-        Command::Storage(command) => storage::decide(command, actor, view, settings, now_ms),
-        Command::Sbom(command) => sboms::decide(command, &caller()?, view),
-        Command::Audit(command) => audit::decide(command, actor, view, settings, now_ms),
+        Command::Public(command) => public::decide(command, context),
+        Command::Release(command) => releases::decide(command, context),
+        Command::Storage(command) => storage::decide(command, context),
+        Command::Sbom(command) => sboms::decide(command, &context.caller()?, view),
+        Command::Audit(command) => audit::decide(command, context),
     }
 }
 
 /// Returns events of a package with their stream.
 fn all_in(package: &PackageId, events: Vec<Event>) -> Vec<(StreamId, Event)> {
-    let events = events.into_iter();
-    events.map(|event| (package.stream(), event)).collect()
+    events.into_iter().map(|event| (package.stream(), event)).collect()
 }
 
 fn decide_crate(
     command: &CrateCommand,
     caller: &Caller<'_>,
     view: &View,
-    settings: &Settings,
-) -> Decision<Event> {
+) -> Decision<(StreamId, Event)> {
     let events = match command {
         // Also changes the owners.
-        CrateCommand::Publish(publish) => return publish::publish(publish, caller, view, settings),
-        CrateCommand::Yank { krate, version } => versions::yank(krate, version, caller, view),
-        CrateCommand::Unyank { krate, version } => versions::unyank(krate, version, caller, view),
+        CrateCommand::Publish(publish) => return publish::publish(publish, caller, view),
+        CrateCommand::Yank { krate, version } => {
+            versions::set_yanked(krate, version, true, caller, view)
+        }
+        CrateCommand::Unyank { krate, version } => {
+            versions::set_yanked(krate, version, false, caller, view)
+        }
         CrateCommand::RemoveVersion { krate, version, reason } => {
             versions::remove(krate, version, reason, caller, view)
         }
@@ -188,19 +170,18 @@ fn decide_crate(
         }
         CrateCommand::RemoveDocs { krate, version } => docs::remove(krate, version, caller, view),
     };
-    Ok(events?.into_iter().map(Event::from).collect())
+    Ok(events?.into_iter().map(|event| event.in_stream(command.krate())).collect())
 }
 
 fn decide_access(
     command: &AccessCommand,
     caller: &Caller<'_>,
     view: &View,
-    settings: &Settings,
 ) -> Decision<(StreamId, Event)> {
     let events = match command {
         // Also creates an account.
         AccessCommand::TrustJobs { trust } => {
-            return trusts::trust(trust, caller, view, &settings.issuers);
+            return trusts::trust(trust, caller, view);
         }
         AccessCommand::DistrustJobs { trust } => trusts::distrust(trust, caller),
         AccessCommand::SetTeam { team, groups } => teams::set(team, groups, caller),
@@ -221,29 +202,38 @@ fn decide_access(
     Ok(events?.into_iter().map(|event| event.in_stream()).collect())
 }
 
-fn decide_account(
-    command: &AccountCommand,
-    caller: &Caller<'_>,
-    view: &View,
-) -> Decision<(StreamId, Event)> {
+fn decide_account(command: &AccountCommand, context: Context<'_>) -> Decision<(StreamId, Event)> {
+    let view = context.view;
     let events = match command {
-        AccountCommand::CreateAccount { login, name, role } => {
-            accounts::create(login, name.as_deref(), *role, caller, view)
+        AccountCommand::IssueToken(issue) if context.is_cluster() => tokens::recover(issue, view),
+        // The sign-in provider has reported that the person has signed out.
+        AccountCommand::EndSessions { login } if context.is_cluster() => {
+            sessions::end_all(login, view)
         }
-        AccountCommand::DisableAccount { login } => accounts::disable(login, caller, view),
-        AccountCommand::EnableAccount { login } => accounts::enable(login, caller, view),
-        AccountCommand::IssueToken(issue) => tokens::issue(issue, caller, view),
-        AccountCommand::RevokeToken { login, token } => tokens::revoke(login, token, caller, view),
-        AccountCommand::SetRole { login, role } => accounts::set_role(login, *role, caller, view),
+        AccountCommand::CreateAccount { login, name, role } => {
+            accounts::create(login, name.as_deref(), *role, &context.caller()?, view)
+        }
+        AccountCommand::DisableAccount { login } => {
+            accounts::disable(login, &context.caller()?, view)
+        }
+        AccountCommand::EnableAccount { login } => {
+            accounts::enable(login, &context.caller()?, view)
+        }
+        AccountCommand::IssueToken(issue) => tokens::issue(issue, &context.caller()?, view),
+        AccountCommand::RevokeToken { login, token } => {
+            tokens::revoke(login, token, &context.caller()?, view)
+        }
+        AccountCommand::SetRole { login, role } => {
+            accounts::set_role(login, *role, &context.caller()?, view)
+        }
         AccountCommand::EndSessions { login } => {
-            caller.must_be(login)?;
+            context.caller()?.must_be(login)?;
             sessions::end_all(login, view)
         }
         // Also changes the stream of the identity.
         AccountCommand::LinkIdentity { login, identity } => {
-            return sign_in::link(login, identity, caller, view);
+            return sign_in::link(login, identity, &context.caller()?, view);
         }
     };
-    let (login, events) = (command.login(), events?.into_iter());
-    Ok(events.map(|event| event.in_stream(login)).collect())
+    Ok(events?.into_iter().map(|event| event.in_stream(command.login())).collect())
 }

@@ -1,4 +1,4 @@
-//! What the decision about a command reads.
+//! The streams that the decision about a command reads. Its events are appended only if none of these streams has changed since then.
 
 use std::collections::BTreeSet;
 
@@ -23,11 +23,13 @@ impl Command {
             // The session of a job ends when its pipeline is no longer trusted.
             streams.insert(StreamId::Access);
         }
+
         match self {
             Command::Crate(command) => {
                 streams.insert(StreamId::Crate(command.krate().canonical()));
                 streams.insert(StreamId::Access);
             }
+            // The loop below adds the streams of each version.
             Command::PublishAll(_) => {}
             Command::Ownership(package, change) => {
                 streams.extend([package.stream(), StreamId::Access]);
@@ -75,9 +77,10 @@ impl Command {
                 streams.extend(versions.iter().map(uses));
             }
         }
+
         for publish in self.published() {
             streams.insert(StreamId::Crate(publish.facts.name.canonical()));
-            // Its private names are namespaces.
+            // The private names of the policy count as namespaces.
             streams.extend([StreamId::Access, StreamId::Policy]);
             let imported = publish.imported.iter();
             streams.extend(imported.flat_map(|it| accounts(&it.owners)));
@@ -90,10 +93,11 @@ impl Command {
     pub fn further_reads(&self, actor: &Actor, view: &View) -> Option<StreamId> {
         let creates =
             matches!(self, Command::Image(_) | Command::Package(_)) || !self.published().is_empty();
-        let (Some(login), Some(session), true) = (&actor.login, &actor.session, creates) else {
+        if !creates {
             return None;
-        };
-        let job = view.session(login, session)?.job.as_ref()?;
+        }
+
+        let job = view.session(actor.login.as_ref()?, actor.session.as_ref()?)?.job.as_ref()?;
         let person = view.access().trusts.get(&job.trust)?.by.clone()?;
         Some(StreamId::Account(person))
     }
@@ -102,8 +106,9 @@ impl Command {
     /// `decide` looks them up and fills `View::known_crates`. Dev-dependencies are left out, because they may name crates that are
     /// not published yet.
     pub fn dependency_names(&self) -> Vec<CanonicalName> {
-        let published = self.published().iter();
-        let names: BTreeSet<CanonicalName> = published
+        let names: BTreeSet<CanonicalName> = self
+            .published()
+            .iter()
             .flat_map(|publish| &publish.facts.dependencies)
             .filter(|dependency| dependency.must_exist_here())
             .filter_map(|dependency| CrateName::parse(dependency.crate_name()).ok())
@@ -156,9 +161,8 @@ impl AccessCommand {
             AccessCommand::TrustJobs { trust } => {
                 // An owner can add these packages to the pipeline of someone else.
                 let packages = trust.crates.iter().filter_map(Pattern::package);
-                let packages = packages.map(|package| package.stream());
                 let account = StreamId::Account(trust.login.clone());
-                packages.chain([account]).collect()
+                packages.map(|package| package.stream()).chain([account]).collect()
             }
             AccessCommand::LimitReading { readers, .. } => accounts(readers).collect(),
             AccessCommand::ClaimNamespace { .. } | AccessCommand::ReleaseNamespace { .. } => {

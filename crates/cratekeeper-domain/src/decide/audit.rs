@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, Decision, Settings};
+use super::{Caller, Context, Decision};
 use crate::access::{Grant, Scope};
 use crate::audit::{Dismissal, FindingsReport};
 use crate::command::AuditCommand;
@@ -17,28 +17,22 @@ use crate::rejection::{Rejection, forbidden, invalid, missing, shown};
 use crate::state::{Audit, RecordedDismissal, View};
 use crate::withdrawal::validate_reason;
 
-pub(super) fn decide(
-    command: &AuditCommand,
-    actor: &Actor,
-    view: &View,
-    settings: &Settings,
-    now_ms: u64,
-) -> Decision<(StreamId, Event)> {
-    let caller = || Caller::of(actor, view, settings, now_ms);
+pub(super) fn decide(command: &AuditCommand, context: Context<'_>) -> Decision<(StreamId, Event)> {
+    let Context { actor, view, .. } = context;
     let initial = Audit::default();
     let audit = view.audit().unwrap_or(&initial);
     let events = match command {
         AuditCommand::NameEcosystems(named) => {
-            if actor.login.is_some() {
-                caller()?.authenticate()?;
+            if !context.is_cluster() {
+                context.caller()?.authenticate()?;
             }
             let once = BTreeSet::from_iter(named.iter().copied());
             let new = once.difference(&audit.ecosystems);
             new.map(|&ecosystem| AuditEvent::EcosystemNamed { ecosystem }).collect()
         }
-        AuditCommand::Dismiss(dismissal) => dismiss(dismissal, &caller()?, audit)?,
+        AuditCommand::Dismiss(dismissal) => dismiss(dismissal, &context.caller()?, audit)?,
         AuditCommand::EndDismissal { advisory, packages } => {
-            end(advisory, packages, &caller()?, audit)?
+            end(advisory, packages, &context.caller()?, audit)?
         }
         AuditCommand::ReportFindings(findings) => return report(findings, actor, view),
     };

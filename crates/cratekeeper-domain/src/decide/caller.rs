@@ -1,12 +1,12 @@
 //! The account that issued a command, how it has identified itself, and what it may do.
 
-use super::Settings;
+use super::{Context, Settings};
 use crate::access::{Grant, GrantSource, Role, Scope};
-use crate::event::Actor;
 use crate::name::{Login, SessionId};
-use crate::rejection::{Rejection, forbidden};
-use crate::state::{Access, Account, Token, View};
+use crate::rejection::{Rejection, forbidden, unauthenticated};
+use crate::state::{Access, Account, Token};
 
+/// The account that issued a command. Its credential may be invalid, so every check of a permission begins with [`Caller::authenticate`].
 pub(super) struct Caller<'a> {
     pub(super) account: &'a Account,
     pub(super) access: &'a Access,
@@ -19,43 +19,59 @@ pub(super) struct Caller<'a> {
     pub(super) now_ms: u64,
 }
 
-impl<'a> Caller<'a> {
+impl<'a> Context<'a> {
+    /// Returns whether the cluster itself has issued the command.
+    pub(super) fn is_cluster(self) -> bool {
+        self.actor.login.is_none()
+    }
+
+    /// Rejects every account, including administrators.
+    pub(super) fn only_cluster_can(self, action: &str) -> Result<(), Rejection> {
+        let Some(login) = &self.actor.login else {
+            return Ok(());
+        };
+        forbidden(format!("`{login}` cannot do this: only the cluster itself can {action}"))
+    }
+
     /// Identifies the caller. Does not check permissions.
-    pub(super) fn of(
-        actor: &'a Actor,
-        view: &'a View,
-        settings: &'a Settings,
-        now_ms: u64,
-    ) -> Result<Caller<'a>, Rejection> {
-        let unknown = |sentence: String| Rejection::unauthenticated(sentence);
-        let needs_account = || unknown("this needs an account; log in with a token".to_owned());
-        let login = actor.login.as_ref().ok_or_else(needs_account)?;
-        let known = view.account(login);
-        let account = known.ok_or_else(|| {
-            unknown(format!("there is no account `{login}`; log in with another token"))
-        })?;
+    pub(super) fn caller(self) -> Result<Caller<'a>, Rejection> {
+        const NEEDS_ACCOUNT: &str = "this needs an account; log in with a token";
+
+        let Context { actor, view, settings, now_ms } = self;
+        let Some(login) = &actor.login else {
+            return unauthenticated(NEEDS_ACCOUNT);
+        };
+        let Some(account) = view.account(login) else {
+            return unauthenticated(format!(
+                "there is no account `{login}`; log in with another token"
+            ));
+        };
+
         let access = view.access();
         let grant = match (&actor.token, &actor.session) {
             (Some(token), _) => account.authenticate(token, &settings.sign_in, now_ms),
             (None, Some(session)) => match view.session(login, session) {
                 Some(session) => session.authenticate(account, access, &settings.sign_in, now_ms),
-                None => Err(unknown("your session is unknown; sign in again".to_owned())),
+                None => unauthenticated("your session is unknown; sign in again"),
             },
-            (None, None) => return Err(needs_account()),
+            (None, None) => return unauthenticated(NEEDS_ACCOUNT),
         };
-        let token = actor.token.as_ref();
-        let token = token.and_then(|token| account.tokens.get(token));
+
+        let token = actor.token.as_ref().and_then(|id| account.tokens.get(id));
         Ok(Caller {
-            invitation: token.filter(|token| token.is_invitation()),
             account,
             access,
             grant,
             settings,
             session: actor.session.as_ref(),
+            invitation: token.filter(|token| token.is_invitation()),
             now_ms,
         })
     }
+}
 
+impl<'a> Caller<'a> {
+    /// Returns what the caller's token or session allows. Fails if it has expired, or is no longer valid for another reason.
     pub(super) fn authenticate(&self) -> Result<Grant<'a>, Rejection> {
         self.grant.clone()
     }
@@ -78,7 +94,7 @@ impl<'a> Caller<'a> {
         Ok(())
     }
 
-    /// Returns whether the caller is the author of an earlier change. A balancer repeats a request whose answer was lost. That must succeed even
+    /// Returns whether the caller is the author of an earlier change. A load balancer retries a request whose answer was lost. That must succeed even
     /// if the caller has just stopped being an owner, because the change was made.
     pub(super) fn has_made(&self, author: Option<&Login>) -> bool {
         author == Some(&self.account.login)
@@ -99,7 +115,7 @@ impl<'a> Caller<'a> {
         self.account.role == Role::Admin && grant.is_ok_and(|grant| grant.has(Scope::Admin))
     }
 
-    /// Returns who lets this job act as the account. `None` if the caller is no job.
+    /// Returns who lets this job act as the account. `None` if the caller is not a job.
     pub(super) fn trusted_by(&self) -> Option<&'a Login> {
         let GrantSource::TrustedPipeline(trust) = self.grant.as_ref().ok()?.source else {
             return None;

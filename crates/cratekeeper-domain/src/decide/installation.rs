@@ -1,36 +1,26 @@
 //! Founds the cluster, admits and removes nodes, and raises the feature level.
 
-use super::{Caller, Decision, Settings};
+use super::{Context, Decision};
 use crate::access::{Role, Scope, TokenHash};
 use crate::command::{InstallationCommand, NewCluster};
-use crate::event::{AccessEvent, AccountEvent, Actor, Event, InstallationEvent};
+use crate::event::{AccessEvent, AccountEvent, Event, InstallationEvent};
 use crate::feature_level::{Feature, NEWEST_LEVEL};
 use crate::limits::INCARNATION_CHARS_MAX;
 use crate::name::{Login, StreamId, TokenId};
-use crate::rejection::{Rejection, conflict, forbidden, invalid, missing};
+use crate::rejection::{Rejection, conflict, invalid, missing};
 use crate::state::{Account, AdmittedNode, Installation, View};
 
 pub(super) fn decide(
     command: &InstallationCommand,
-    actor: &Actor,
-    view: &View,
-    settings: &Settings,
-    now_ms: u64,
-) -> Decision<(StreamId, Event)> {
-    let only_itself = matches!(
-        command,
-        InstallationCommand::Found(_) | InstallationCommand::RaiseFeatureLevel { .. }
-    );
-    match &actor.login {
-        Some(login) if only_itself => {
-            return forbidden(format!(
-                "`{login}` cannot do this: only the cluster itself can found a cluster and raise the feature level"
-            ));
-        }
+context: Context<'_>) -> Decision<(StreamId, Event)> {
+let Context { , .. } = context;
+    match command {
+InstallationCommand::Found(_) | InstallationCommand::RaiseFeatureLevel { .. } => { context.only_cluster_can("found a cluster and raise the feature level")?; }
         // The cluster itself also admits nodes that ask to join, and removes those whose volume was replaced.
-        None if !matches!(command, InstallationCommand::Administer) => {}
-        _ => Caller::of(actor, view, settings, now_ms)?.may_administer()?,
-    }
+InstallationCommand::AdmitNode { .. } | InstallationCommand::RemoveNode { .. } if context.is_cluster() => {}
+_ => context.caller()?.may_administer()?,
+}
+
     match command {
         InstallationCommand::Found(found) => match view.installation() {
             None => Ok(first_events(found)),

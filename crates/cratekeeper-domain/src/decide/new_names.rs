@@ -38,18 +38,18 @@ pub(super) fn create(
     if let Some(other) = confusable.filter(is_visible) {
         return conflict(format!("`{package}` exists as `{}`; use that spelling", other.id.name()));
     }
-    // Who could not create the package does not learn whether it exists.
+    // Only a caller who could have created the package learns that it exists.
     let owners = owners_of_new(package, caller, view)?;
     must_own_modules_below(package, caller, view)?;
     if known.is_some() || confusable.is_some() {
-        return is_taken(package);
+        return name_taken(package);
     }
     let mut events = vec![PackageEvent::PackageCreated.into()];
     events.extend(owners.into_iter().map(Event::from));
     Ok(Some(events))
 }
 
-fn is_taken<T>(package: &PackageId) -> Result<T, Rejection> {
+fn name_taken<T>(package: &PackageId) -> Result<T, Rejection> {
     conflict(format!("the name `{}` is already taken; choose another one", package.name()))
 }
 
@@ -89,7 +89,7 @@ fn owners_by_namespace(
         Some((pattern, NameOwner::Team(team))) => {
             owners_in_team(team, pattern, package, caller, view)
         }
-        Some((pattern, NameOwner::Public)) => is_public(package, pattern),
+        Some((pattern, NameOwner::Public)) => name_is_public(package, pattern),
     }
 }
 
@@ -128,7 +128,7 @@ fn must_own_modules_below(
     let foreign = below.filter(|module| !caller.acts_for(&module.owners, view));
     match foreign.min_by_key(|module| caller.hides(module)) {
         None => Ok(()),
-        Some(module) if caller.hides(module) => is_taken(package),
+        Some(module) if caller.hides(module) => name_taken(package),
         Some(module) => forbidden(format!(
             "cannot create `{package}` above {}, which is owned by {}; use a longer path, or ask an administrator to publish it first",
             module.id.in_words(),
@@ -140,12 +140,12 @@ fn must_own_modules_below(
 /// Rejects new versions of a package whose name was given back to a public registry.
 pub(super) fn must_be_ours(package: &PackageId, view: &View) -> Result<(), Rejection> {
     match view.namespace_of(package) {
-        Some((pattern, NameOwner::Public)) => is_public(package, pattern),
+        Some((pattern, NameOwner::Public)) => name_is_public(package, pattern),
         _ => Ok(()),
     }
 }
 
-fn is_public<T>(package: &PackageId, pattern: &Pattern) -> Result<T, Rejection> {
+fn name_is_public<T>(package: &PackageId, pattern: &Pattern) -> Result<T, Rejection> {
     forbidden(format!(
         "cannot publish `{package}`, because `{pattern}` belongs to a public registry; use another name, or ask an administrator to run `cratekeeper namespace claim {package}`"
     ))
@@ -196,7 +196,7 @@ fn owners_below(
         return Ok(events);
     }
     if caller.hides(module) {
-        return is_taken(package);
+        return name_taken(package);
     }
     forbidden(format!(
         "`{package}` belongs to {}, which is owned by {}; ask an owner to publish it first",
@@ -321,8 +321,8 @@ fn owners_by_name(
     view: &View,
 ) -> Result<Vec<OwnershipEvent>, Rejection> {
     if !team.has(caller.account) && !caller.is_administrator() {
-        let mut parts = package.name().split_inclusive('/');
-        let (noun, prefix) = (package.format().noun(), parts.next().unwrap_or_default());
+        let noun = package.format().noun();
+        let prefix = package.name().split_inclusive('/').next().unwrap_or_default();
         let alternative = if caller.person_behind(view).is_some_and(|it| team.has(it)) {
             let format = package.format().as_str();
             format!(

@@ -25,6 +25,7 @@ impl View {
 }
 
 impl Caller<'_> {
+    /// Rejects callers whose role or credential does not allow this for the package. Does not check who owns it.
     pub(super) fn may(&self, scope: Scope, package: &PackageId) -> Result<(), Rejection> {
         self.account.permits(self.authenticate()?, scope, Some(package))
     }
@@ -145,6 +146,7 @@ pub(super) fn change(
     }
 }
 
+/// Returns the owners of a request without duplicates. Rejects too many.
 pub(super) fn each_once(owners: &[Owner]) -> Result<BTreeSet<&Owner>, Rejection> {
     if owners.len() > OWNERS_PER_REQUEST_MAX {
         return invalid(format!(
@@ -213,7 +215,7 @@ fn remove(
     Ok(removed.collect())
 }
 
-/// Otherwise, no one could change the owners any more, except administrators.
+/// Rejects remaining owners that include no person. Only administrators could change them again.
 fn must_include_a_person(
     left: &BTreeSet<Owner>,
     package: &PackageId,

@@ -2,29 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Caller, Decision, Settings};
+use super::{Context, Decision};
 use crate::command::PolicyCommand;
-use crate::event::{Actor, PolicyEvent};
+use crate::event::PolicyEvent;
 use crate::limits::ADVISORIES_MAX;
 use crate::mirror::{Advisory, Rule, validate_policy};
 use crate::name::Pattern;
-use crate::rejection::{forbidden, invalid, shown};
-use crate::state::{Policy, View};
+use crate::rejection::{invalid, shown};
+use crate::state::Policy;
 
-pub(super) fn decide(
-    command: &PolicyCommand,
-    actor: &Actor,
-    view: &View,
-    settings: &Settings,
-    now_ms: u64,
-) -> Decision<PolicyEvent> {
+pub(super) fn decide(command: &PolicyCommand, context: Context<'_>) -> Decision<PolicyEvent> {
+    let view = context.view;
     // An older node forwards a rule about a later format without knowing its level.
     command.check_level(view.feature_level)?;
     let initial = Policy::default();
     let policy = view.policy().unwrap_or(&initial);
     let events = match command {
         PolicyCommand::SetRules { contact, private_names, rules, seen, removed_denials } => {
-            Caller::of(actor, view, settings, now_ms)?.may_change_policy()?;
+            context.caller()?.may_change_policy()?;
             policy.check_seen(*seen)?;
             validate_policy(contact, private_names, rules)?;
             let removed = match removed_denials {
@@ -34,19 +29,15 @@ pub(super) fn decide(
             set_rules(contact, private_names, rules, &removed, policy)
         }
         PolicyCommand::ChangeDenials { set, removed } => {
-            Caller::of(actor, view, settings, now_ms)?.may_change_policy()?;
+            context.caller()?.may_change_policy()?;
             change_denials(set, removed, policy)?
         }
         PolicyCommand::RecordAdvisories { changed, gone } => {
-            if let Some(login) = &actor.login {
-                return forbidden(format!(
-                    "`{login}` cannot do this: only the cluster itself can record advisories"
-                ));
-            }
+            context.only_cluster_can("record advisories")?;
             return record_advisories(changed, gone, policy.advisories.recorded());
         }
         PolicyCommand::Import { events } => {
-            Caller::of(actor, view, settings, now_ms)?.may_administer()?;
+            context.caller()?.may_administer()?;
             import(events, policy)?
         }
     };

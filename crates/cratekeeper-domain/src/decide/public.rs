@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Caller, Decision, Settings};
+use super::{Context, Decision};
 use crate::checksum::Checksum;
 use crate::command::{PublicCommand, ReportedVersion};
-use crate::event::{Actor, Event, PublicEvent};
+use crate::event::{Event, PublicEvent};
 use crate::limits::{
     LICENSE_CHARS_MAX, PUBLIC_FILE_NAME_CHARS_MAX, PUBLIC_REMOVALS_PER_COMMAND_MAX, is_line,
 };
@@ -14,16 +14,11 @@ use crate::name::{PublicId, StreamId};
 use crate::rejection::{forbidden, missing, shown};
 use crate::state::{Policy, PublicFile, View};
 
-pub(super) fn decide(
-    command: &PublicCommand,
-    actor: &Actor,
-    view: &View,
-    settings: &Settings,
-    now_ms: u64,
-) -> Decision<(StreamId, Event)> {
+pub(super) fn decide(command: &PublicCommand, context: Context<'_>) -> Decision<(StreamId, Event)> {
+    let Context { actor, view, now_ms, .. } = context;
     match (command, &actor.login) {
         (PublicCommand::AcceptPublicFile { package, file, checksum }, _) => {
-            Caller::of(actor, view, settings, now_ms)?.may_administer()?;
+            context.caller()?.may_administer()?;
             accept(package, file, *checksum, view)
         }
         (_, Some(login)) => forbidden(format!(
@@ -181,6 +176,7 @@ mod tests {
     use insta::assert_snapshot;
 
     use super::*;
+    use crate::event::Actor;
     use crate::limits::UPLOAD_LASTS_MS;
     use crate::test_registry::{NOW_MS, Registry};
     use crate::{AccessCommand, Command, NameOwner, ObjectId, PackageEvent, Pattern, Role};

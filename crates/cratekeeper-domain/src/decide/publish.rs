@@ -1,148 +1,134 @@
-//! Checks whether the caller may publish a version.
+//! Decides whether a version of a crate is published. Its tarball is already validated and stored.
+//!
+//! A published version never changes. Publishing the same bytes again succeeds without an event, so clients can safely retry.
 
 use std::collections::BTreeSet;
 
 use super::new_names::{must_be_ours, owners_of_new};
 use super::ownership::{each_once, must_be_usable};
-use super::{Caller, Decision, Settings, all_in};
+use super::{Caller, Decision, all_in};
 use crate::access::Scope;
 use crate::command::Publish;
 use crate::event::{CrateEvent, Event, OwnershipEvent};
-use crate::name::{CrateName, Owner, PackageId, StreamId};
+use crate::krate::VersionFacts;
+use crate::name::{CrateName, StreamId};
 use crate::rejection::{Rejection, conflict, invalid, reject_versions};
-use crate::state::{Krate, View};
+use crate::state::{Krate, PublishedVersion, View};
 
 /// Publishes all versions or none. The rejection has a line for each version that cannot be published.
 pub(super) fn publish_all(
-    versions: &[Publish],
+    requests: &[Publish],
     caller: &Caller<'_>,
     view: &View,
-    settings: &Settings,
 ) -> Decision<(StreamId, Event)> {
-    // Otherwise, every line would contain this.
+    // Report an invalid credential once, and not for each version.
     caller.authenticate()?;
+
+    // The versions can depend on each other, so all of their crates count as known.
     let mut view = view.clone();
-    // They can depend on each other.
-    for name in versions.iter().map(|it| &it.facts.name) {
-        let known = view.known_crates.entry(name.canonical());
-        known.or_insert_with(|| name.clone());
+    for name in requests.iter().map(|request| &request.facts.name) {
+        view.known_crates.entry(name.canonical()).or_insert_with(|| name.clone());
     }
-    let (mut events, mut rejected) = (Vec::new(), Vec::new());
+
     let mut crates = BTreeSet::new();
-    for version in versions {
-        let name = &version.facts.name;
-        let decided = if crates.insert(name.canonical()) {
-            publish(version, caller, &view, settings)
+    let mut events = Vec::new();
+    let mut rejections = Vec::new();
+    for request in requests {
+        let VersionFacts { name, version, .. } = &request.facts;
+        let decision = if crates.insert(name.canonical()) {
+            publish(request, caller, &view)
         } else {
             invalid(
                 "the request contains another version of this crate; publish one after the other",
             )
         };
-        match decided {
-            Ok(new) => events.extend(all_in(&name.id(), new)),
-            Err(rejection) => {
-                rejected.push((format!("{name} {}", version.facts.version), rejection))
-            }
+        match decision {
+            Ok(new_events) => events.extend(new_events),
+            Err(rejection) => rejections.push((format!("{name} {version}"), rejection)),
         }
     }
-    reject_versions(&rejected)?;
+
+    reject_versions(&rejections)?;
     Ok(events)
 }
 
+/// Publishes one version, and creates its crate if that is new.
 pub(super) fn publish(
-    publish: &Publish,
+    request: &Publish,
     caller: &Caller<'_>,
     view: &View,
-    settings: &Settings,
-) -> Decision<Event> {
-    let name = &publish.facts.name;
-    let imported = publish.imported.as_ref();
-    if imported.is_some() {
+) -> Decision<(StreamId, Event)> {
+    if request.imported.is_some() {
         caller.may_administer()?;
     }
-    let published = CrateEvent::VersionPublished {
-        facts: Box::new(publish.facts.clone()),
-        checksum: publish.checksum,
-        tarball_bytes: publish.tarball_bytes,
-        // The clock of the other registry may be ahead.
-        published_at_ms: imported.map(|it| it.published_at_ms.min(caller.now_ms)),
-    };
+
+    let name = &request.facts.name;
     let events = match view.krate(&name.canonical()) {
-        None => {
-            caller.may(Scope::PublishNew, &name.id())?;
-            if imported.is_none() {
-                name.refuse_reserved(&[])?;
-            }
-            let owners = imported.map_or(&[][..], |it| &it.owners);
-            let mut owners = first_owners(&name.id(), owners, caller, view)?.into_iter();
-            let mut events = vec![CrateEvent::CrateCreated { name: name.clone() }.into()];
-            events.extend(owners.next());
-            // The first version has the same position in all crates.
-            events.push(published.into());
-            events.extend(owners);
-            events
-        }
-        Some(krate) => {
-            if publish_next(publish, krate, caller, view)? {
-                return Ok(Vec::new());
-            }
-            must_be_ours(&name.id(), view)?;
-            vec![published.into()]
-        }
+        None => create_crate(request, caller, view)?,
+        Some(krate) => add_version(request, krate, caller, view)?,
     };
-    if settings.require_known_dependencies {
-        refuse_unknown_dependencies(publish, view)?;
+
+    // A retry has no events, and succeeds even if this rule was turned on in the meantime.
+    if caller.settings.require_known_dependencies && !events.is_empty() {
+        must_know_dependencies(&request.facts, view)?;
     }
+    Ok(all_in(&name.id(), events))
+}
+
+fn create_crate(request: &Publish, caller: &Caller<'_>, view: &View) -> Decision<Event> {
+    let name = &request.facts.name;
+    caller.may(Scope::PublishNew, &name.id())?;
+    if request.imported.is_none() {
+        name.refuse_reserved(&[])?;
+    }
+
+    // Further owners follow the version, so that the first version has the same position in the streams of all crates.
+    let mut owners = first_owners(request, caller, view)?.into_iter().map(Event::from);
+    let mut events = vec![CrateEvent::CrateCreated { name: name.clone() }.into()];
+    events.extend(owners.next());
+    events.push(version_published(request, caller.now_ms));
+    events.extend(owners);
     Ok(events)
 }
 
 /// Returns the owners of a new crate: those that an import names, or else those of its namespace, or the caller.
-fn first_owners(
-    krate: &PackageId,
-    named: &[Owner],
-    caller: &Caller<'_>,
-    view: &View,
-) -> Result<Vec<Event>, Rejection> {
-    if named.is_empty() {
-        let owners = owners_of_new(krate, caller, view)?.into_iter();
-        return Ok(owners.map(Event::from).collect());
-    }
-    must_be_ours(krate, view)?;
-    let owners = each_once(named)?.into_iter().map(|owner| {
+fn first_owners(request: &Publish, caller: &Caller<'_>, view: &View) -> Decision<OwnershipEvent> {
+    let package = request.facts.name.id();
+    let Some(import) = request.imported.as_ref().filter(|import| !import.owners.is_empty()) else {
+        return owners_of_new(&package, caller, view);
+    };
+
+    must_be_ours(&package, view)?;
+    let mut events = Vec::new();
+    for owner in each_once(&import.owners)? {
         must_be_usable(owner, caller, view)?;
-        let owner = owner.clone();
-        Ok(OwnershipEvent::OwnerAdded { owner }.into())
-    });
-    owners.collect()
+        events.push(OwnershipEvent::OwnerAdded { owner: owner.clone() });
+    }
+    Ok(events)
 }
 
-/// Returns whether this exact version is already published.
-fn publish_next(
-    publish: &Publish,
+/// Adds a version to an existing crate. Permissions are checked first, so that a conflict reveals nothing to strangers.
+fn add_version(
+    request: &Publish,
     krate: &Krate,
     caller: &Caller<'_>,
     view: &View,
-) -> Result<bool, Rejection> {
-    let (name, version) = (&publish.facts.name, &publish.facts.version);
+) -> Decision<Event> {
+    let name = &request.facts.name;
     let package = name.id();
     if caller.cannot_see(&package, &krate.ownership.owners) {
+        // Only a caller who could have created the crate learns that it exists.
         caller.may(Scope::PublishNew, &package)?;
-        // Who could not create the crate does not learn whether it exists.
         owners_of_new(&package, caller, view)?;
         return conflict(format!("the name `{name}` is already taken; choose another one"));
     }
-    let existing = krate.versions.get(&version.without_build());
-    let same = existing.is_some_and(|existing| {
-        existing.checksum == publish.checksum
-            && existing.version == *version
-            && existing.removal.is_none()
-    });
-    let update = caller.may(Scope::PublishUpdate, &package);
-    if same {
+
+    let existing = krate.version(&request.facts.version);
+    let identical = existing.filter(|existing| must_be_identical(request, existing).is_ok());
+    match caller.may(Scope::PublishUpdate, &package) {
         // A client may repeat the request that created the crate, so a token that may only create crates must pass here.
-        update.or_else(|_| caller.may(Scope::PublishNew, &package))?;
-    } else {
-        update?;
+        Err(_) if identical.is_some() => caller.may(Scope::PublishNew, &package)?,
+        permission => permission?,
     }
     if krate.name != *name {
         return conflict(format!(
@@ -150,34 +136,58 @@ fn publish_next(
             krate.name,
         ));
     }
-    if same && caller.has_made(existing.and_then(|it| it.published_by.as_ref())) {
-        return Ok(true);
+
+    let is_retry = identical.is_some_and(|version| caller.has_made(version.published_by.as_ref()));
+    if !is_retry {
+        caller.must_own(&package, &krate.ownership)?;
+        caller.must_be_a_job(&package, &krate.ownership)?;
     }
-    caller.must_own(&package, &krate.ownership)?;
-    caller.must_be_a_job(&package, &krate.ownership)?;
-    match existing {
-        None => Ok(false),
-        Some(_) if same => Ok(true),
-        Some(existing) if existing.removal.is_some() => conflict(format!(
-            "version {} of `{name}` was removed by an administrator and can never be published again; publish another version",
-            existing.version,
-        )),
-        Some(existing) if existing.version != *version => conflict(format!(
-            "version {version} of `{name}` differs only in build metadata from the published {}; publish another version",
-            existing.version,
-        )),
-        Some(existing) => conflict(format!(
-            "version {version} of `{name}` is already published with different content (SHA-256 {}); published versions cannot change, so publish another version",
-            existing.checksum,
-        )),
+
+    if let Some(existing) = existing {
+        must_be_identical(request, existing)?;
+        return Ok(Vec::new());
     }
+    must_be_ours(&package, view)?;
+    Ok(vec![version_published(request, caller.now_ms)])
 }
 
-fn refuse_unknown_dependencies(publish: &Publish, view: &View) -> Result<(), Rejection> {
-    for dependency in &publish.facts.dependencies {
-        if !dependency.must_exist_here() {
-            continue;
-        }
+/// Rejects a request for an existing version number, unless it would change nothing.
+fn must_be_identical(request: &Publish, existing: &PublishedVersion) -> Result<(), Rejection> {
+    let VersionFacts { name, version, .. } = &request.facts;
+    if existing.removal.is_some() {
+        return conflict(format!(
+            "version {} of `{name}` was removed by an administrator and can never be published again; publish another version",
+            existing.version,
+        ));
+    }
+    if existing.version != *version {
+        return conflict(format!(
+            "version {version} of `{name}` differs only in build metadata from the published {}; publish another version",
+            existing.version,
+        ));
+    }
+    if existing.checksum != request.checksum {
+        return conflict(format!(
+            "version {version} of `{name}` is already published with different content (SHA-256 {}); published versions cannot change, so publish another version",
+            existing.checksum,
+        ));
+    }
+    Ok(())
+}
+
+fn version_published(request: &Publish, now_ms: u64) -> Event {
+    Event::Crate(CrateEvent::VersionPublished {
+        facts: Box::new(request.facts.clone()),
+        checksum: request.checksum,
+        tarball_bytes: request.tarball_bytes,
+        // The clock of the other registry may be ahead.
+        published_at_ms: request.imported.as_ref().map(|import| import.published_at_ms.min(now_ms)),
+    })
+}
+
+/// Rejects a version that no one could build, because this registry lacks one of its dependencies.
+fn must_know_dependencies(facts: &VersionFacts, view: &View) -> Result<(), Rejection> {
+    for dependency in facts.dependencies.iter().filter(|it| it.must_exist_here()) {
         let name = CrateName::parse(dependency.crate_name())?;
         match view.known_crates.get(&name.canonical()) {
             Some(known) if *known == name => {}

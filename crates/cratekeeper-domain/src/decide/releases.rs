@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::new_names::must_be_ours;
 use super::ownership::existing;
-use super::{Caller, Decision, Settings, all_in};
+use super::{Caller, Context, Decision, all_in};
 use crate::access::Scope;
 use crate::command::{DueRelease, PlanPosition, ReleaseChange, ReleaseCommand};
 use crate::event::{Actor, Event, PackageEvent};
@@ -32,11 +32,9 @@ struct Target<'a> {
 
 pub(super) fn decide(
     command: &ReleaseCommand,
-    actor: &Actor,
-    view: &View,
-    settings: &Settings,
-    now_ms: u64,
+    context: Context<'_>,
 ) -> Decision<(StreamId, Event)> {
+    let Context { actor, view, now_ms, .. } = context;
     let id = &command.package;
     if id.format() == Format::Crate {
         return invalid("retention never removes crates, so there is nothing to keep or restore");
@@ -52,7 +50,7 @@ pub(super) fn decide(
         }
         (ReleaseChange::Keep { .. }, _)
         | (ReleaseChange::Unschedule { .. } | ReleaseChange::Restore { .. }, Some(_)) => {
-            must_be_owner(id, &Caller::of(actor, view, settings, now_ms)?, view)?;
+            must_be_owner(id, &context.caller()?, view)?;
         }
         (_, None) => {}
     }

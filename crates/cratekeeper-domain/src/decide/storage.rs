@@ -1,28 +1,25 @@
 //! Administrators apply retention rules. The cluster itself records its runs, and warnings about quotas.
 
-use super::{Caller, Decision, Settings};
+use super::{Context, Decision};
 use crate::command::StorageCommand;
-use crate::event::{Actor, Event, StorageEvent};
+use crate::event::{Event, StorageEvent};
 use crate::name::StreamId;
 use crate::rejection::{forbidden, invalid};
 use crate::retention::RetentionRules;
-use crate::state::{Storage, View};
+use crate::state::Storage;
 
 pub(super) fn decide(
     command: &StorageCommand,
-    actor: &Actor,
-    view: &View,
-    settings: &Settings,
-    now_ms: u64,
+    context: Context<'_>,
 ) -> Decision<(StreamId, Event)> {
     let initial = Storage::default();
-    let storage = view.storage().unwrap_or(&initial);
+    let storage = context.view.storage().unwrap_or(&initial);
     let events = match command {
         StorageCommand::ApplyRules { rules } => {
-            Caller::of(actor, view, settings, now_ms)?.may_administer()?;
+            context.caller()?.may_administer()?;
             apply(rules, storage)?
         }
-        _ if actor.login.is_some() => {
+        _ if !context.is_cluster() => {
             return forbidden(
                 "only the cluster itself records runs of retention and warnings about quotas",
             );

@@ -2,8 +2,6 @@
 
 mod sharing;
 
-use std::collections::BTreeMap;
-
 use super::tokens::validate_rights;
 use super::{Caller, Decision};
 use crate::access::{Role, Scope, TrustedPipeline};
@@ -14,12 +12,11 @@ use crate::rejection::{Rejection, conflict, forbidden, invalid, missing};
 use crate::state::{Access, Account, TrustedJobs, View};
 use crate::timestamp::Timestamp;
 
-/// Also creates the account, unless it exists. `issuers` are those in the configuration: URL → name.
+/// Also creates the account, unless it exists.
 pub(super) fn trust(
     trust: &TrustedPipeline,
     caller: &Caller<'_>,
     view: &View,
-    issuers: &BTreeMap<String, String>,
 ) -> Decision<(StreamId, Event)> {
     trust.validate()?;
     let access = caller.access;
@@ -37,7 +34,7 @@ pub(super) fn trust(
     } else if !is_known && !is_administrator {
         must_not_exceed(trust, caller)?;
         must_leave_jobs_of_others(trust, caller)?;
-        must_control_account(trust, account, caller, issuers)?;
+        must_control_account(trust, account, caller)?;
         sharing::must_leave_crates_of_others(trust, known, caller, view)?;
     }
     // The history must show that others share the account, even if the pipeline already names their crates.
@@ -128,13 +125,12 @@ fn must_control_account(
     trust: &TrustedPipeline,
     account: Option<&Account>,
     caller: &Caller<'_>,
-    issuers: &BTreeMap<String, String>,
 ) -> Result<(), Rejection> {
     let (own, login) = (&caller.account.login, &trust.login);
     if login == own {
         return must_outlast_jobs(caller);
     }
-    let issuer = issuers.get(&trust.issuer);
+    let issuer = caller.settings.issuers.get(&trust.issuer);
     let of_source = issuer.and_then(|issuer| Login::of_jobs(issuer, &trust.claims).ok());
     let of_jobs = issuer.and_then(|issuer| Login::of_some_jobs(issuer, &trust.claims).ok());
     let known = trusts_of(login, caller.access);

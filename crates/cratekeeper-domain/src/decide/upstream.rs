@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, Decision, Settings};
+use super::{Context, Decision};
 use crate::checksum::Checksum;
 use crate::command::UpstreamCommand;
-use crate::event::{Actor, UpstreamEvent};
+use crate::event::UpstreamEvent;
 use crate::krate::Version;
 use crate::limits::{CHECKSUM_EVENTS_MAX, UPSTREAM_ETAG_BYTES_MAX};
 use crate::mirror::{FirstSeen, PackedLines, UpstreamLine, parse_upstream_file};
@@ -14,20 +14,11 @@ use crate::name::UpstreamCrateId;
 use crate::rejection::{Rejection, conflict, forbidden, missing};
 use crate::state::{UpstreamChanges, UpstreamCrate, View};
 
-pub(super) fn decide(
-    command: &UpstreamCommand,
-    actor: &Actor,
-    view: &View,
-    settings: &Settings,
-    now_ms: u64,
-) -> Decision<UpstreamEvent> {
+pub(super) fn decide(command: &UpstreamCommand, context: Context<'_>) -> Decision<UpstreamEvent> {
+    let Context { view, now_ms, .. } = context;
     match command {
         UpstreamCommand::RecordIndex { krate, lines, etag, confirmed } => {
-            if let Some(login) = &actor.login {
-                return forbidden(format!(
-                    "`{login}` cannot do this: only the cluster itself can record what an upstream returned"
-                ));
-            }
+            context.only_cluster_can("record what an upstream returned")?;
             let answer = answered(lines, krate)?;
             let known = view.upstream(krate);
             if known.is_none() {
@@ -36,19 +27,15 @@ pub(super) fn decide(
             record(known, &answer, lines, etag.as_deref(), confirmed, now_ms)
         }
         UpstreamCommand::AcceptChecksum { krate, version, checksum } => {
-            Caller::of(actor, view, settings, now_ms)?.may_administer()?;
+            context.caller()?.may_administer()?;
             accept(krate, version, *checksum, view)
         }
         UpstreamCommand::RecordLicense { krate, version, checksum, license } => {
-            if let Some(login) = &actor.login {
-                return forbidden(format!(
-                    "`{login}` cannot do this: only the cluster itself can record a license"
-                ));
-            }
+            context.only_cluster_can("record a license")?;
             Ok(record_license(krate, version, *checksum, license, view))
         }
         UpstreamCommand::Import { krate, events } => {
-            Caller::of(actor, view, settings, now_ms)?.may_administer()?;
+            context.caller()?.may_administer()?;
             import(krate, events, view, now_ms)
         }
     }

@@ -9,56 +9,34 @@ use crate::name::CrateName;
 use crate::rejection::{Rejection, invalid, missing};
 use crate::state::{Krate, PublishedVersion, View};
 
-pub(super) fn yank(
-    name: &CrateName,
-    version: &Version,
-    caller: &Caller<'_>,
-    view: &View,
-) -> Decision<CrateEvent> {
-    let existing = own_version(name, version, true, caller, view)?;
-    Ok(if existing.yanked {
-        Vec::new()
-    } else {
-        let version = existing.version.clone();
-        vec![CrateEvent::VersionYanked { version }]
-    })
-}
-
-pub(super) fn unyank(
-    name: &CrateName,
-    version: &Version,
-    caller: &Caller<'_>,
-    view: &View,
-) -> Decision<CrateEvent> {
-    let existing = own_version(name, version, false, caller, view)?;
-    Ok(if existing.yanked {
-        let version = existing.version.clone();
-        vec![CrateEvent::VersionUnyanked { version }]
-    } else {
-        Vec::new()
-    })
-}
-
-/// Returns the version if the caller may give it this mark, or has done so already.
-fn own_version<'a>(
+/// Yanks a version, or undoes that. Only owners can, except that the author of the last change can always retry it.
+pub(super) fn set_yanked(
     name: &CrateName,
     version: &Version,
     yanked: bool,
     caller: &Caller<'_>,
-    view: &'a View,
-) -> Result<&'a PublishedVersion, Rejection> {
+    view: &View,
+) -> Decision<CrateEvent> {
     caller.may(Scope::Yank, &name.id())?;
     let krate = published_crate(name, caller, view)?;
-    let found = published_version(krate, version);
-    let is_repeated = found
-        .as_ref()
-        .is_ok_and(|known| known.yanked == yanked && caller.has_made(known.marked_by.as_ref()));
-    if !is_repeated {
+
+    let is_retry = published_version(krate, version)
+        .is_ok_and(|it| it.yanked == yanked && caller.has_made(it.marked_by.as_ref()));
+    if !is_retry {
         caller.must_own(&krate.name.id(), &krate.ownership)?;
     }
-    found
+
+    // The event names the version as it was published, even if the request has other build metadata.
+    let published = published_version(krate, version)?;
+    let version = published.version.clone();
+    Ok(match (published.yanked, yanked) {
+        (false, true) => vec![CrateEvent::VersionYanked { version }],
+        (true, false) => vec![CrateEvent::VersionUnyanked { version }],
+        (false, false) | (true, true) => Vec::new(),
+    })
 }
 
+/// Removes a version permanently. Its number stays taken.
 pub(super) fn remove(
     name: &CrateName,
     version: &Version,
@@ -70,15 +48,13 @@ pub(super) fn remove(
     if reason.chars().count() > REASON_CHARS_MAX {
         return invalid(format!("the reason is too long: maximum {REASON_CHARS_MAX} characters"));
     }
+
     let krate = published_crate(name, caller, view)?;
-    match krate.versions.get(&version.without_build()) {
-        Some(existing) if existing.removal.is_some() => Ok(Vec::new()),
-        _ => {
-            let version = published_version(krate, version)?.version.clone();
-            let reason = reason.to_owned();
-            Ok(vec![CrateEvent::VersionRemoved { version, reason }])
-        }
+    if krate.version(version).is_some_and(|existing| existing.removal.is_some()) {
+        return Ok(Vec::new());
     }
+    let version = published_version(krate, version)?.version.clone();
+    Ok(vec![CrateEvent::VersionRemoved { version, reason: reason.to_owned() }])
 }
 
 /// Returns the crate, whichever spelling of its name is used. A crate that a reading limit hides from the caller seems to be missing.
@@ -93,12 +69,13 @@ pub(super) fn published_crate<'a>(
     }
 }
 
+/// Returns the version, which may be yanked. A removed one counts as missing.
 pub(super) fn published_version<'a>(
     krate: &'a Krate,
     version: &Version,
 ) -> Result<&'a PublishedVersion, Rejection> {
     let name = &krate.name;
-    match krate.versions.get(&version.without_build()) {
+    match krate.version(version) {
         None => missing(format!(
             "the crate `{name}` has no version {version}; check which versions exist"
         )),

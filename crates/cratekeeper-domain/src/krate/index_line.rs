@@ -26,6 +26,7 @@ struct Line<'a> {
     v: Option<u32>,
 }
 
+/// A dependency in a [`Line`]. The order of the fields is both that of the JSON and the sort order, so it must not change.
 #[derive(Serialize, PartialEq, Eq, PartialOrd, Ord)]
 struct DependencyLine<'a> {
     name: &'a str,
@@ -52,8 +53,8 @@ struct DependencyLine<'a> {
     lib: bool,
 }
 
-impl<'a> DependencyLine<'a> {
-    fn of(dependency: &'a Dependency) -> DependencyLine<'a> {
+impl<'a> From<&'a Dependency> for DependencyLine<'a> {
+    fn from(dependency: &'a Dependency) -> DependencyLine<'a> {
         DependencyLine {
             name: &dependency.name,
             rank: dependency.kind,
@@ -80,9 +81,9 @@ pub fn render_index_line(
     yanked: bool,
     time_ms: u64,
 ) -> Vec<u8> {
-    let mut deps: Vec<DependencyLine<'_>> =
-        facts.dependencies.iter().map(DependencyLine::of).collect();
+    let mut deps: Vec<_> = facts.dependencies.iter().map(DependencyLine::from).collect();
     deps.sort();
+
     let line = Line {
         name: facts.name.as_str(),
         vers: facts.version.to_string(),
@@ -95,7 +96,8 @@ pub fn render_index_line(
         pubtime: Timestamp(time_ms).whole_seconds(),
         v: schema_version(facts),
     };
-    let mut bytes = serde_json::to_vec(&line).expect("strings, numbers and lists always serialise");
+
+    let mut bytes = serde_json::to_vec(&line).expect("strings, numbers and lists always serialize");
     bytes.push(b'\n');
     bytes
 }
@@ -104,21 +106,23 @@ pub fn render_index_line(
 pub fn mark_index_line(line: &[u8], yanked: bool) -> Option<Vec<u8>> {
     // This text cannot occur elsewhere in the line: inside a string the quotes would be escaped, and a feature named `yanked` has a
     // list as its value.
-    let [no, yes] = [r#","yanked":false,"#, r#","yanked":true,"#];
-    let (now, then) = if yanked { (no, yes) } else { (yes, no) };
-    let line = std::str::from_utf8(line).ok()?;
-    match line.rsplit_once(now) {
-        Some((before, after)) => Some([before, then, after].concat().into_bytes()),
-        None => line.contains(then).then(|| line.as_bytes().to_vec()),
+    const YANKED: &str = r#","yanked":true,"#;
+    const NOT_YANKED: &str = r#","yanked":false,"#;
+
+    let (old, new) = if yanked { (NOT_YANKED, YANKED) } else { (YANKED, NOT_YANKED) };
+    let text = std::str::from_utf8(line).ok()?;
+    match text.rsplit_once(old) {
+        Some((before, after)) => Some([before, new, after].concat().into_bytes()),
+        None => text.contains(new).then(|| line.to_vec()),
     }
 }
 
 /// Value of the field `v`, or `None` for 1. A version of cargo that is too old for the line skips it instead of misreading it.
 fn schema_version(facts: &VersionFacts) -> Option<u32> {
-    let newer_syntax = |value: &String| value.starts_with("dep:") || value.contains("?/");
-    if facts.dependencies.iter().any(|d| d.artifact.is_some()) {
+    let has_newer_syntax = |value: &String| value.starts_with("dep:") || value.contains("?/");
+    if facts.dependencies.iter().any(|dependency| dependency.artifact.is_some()) {
         Some(3)
-    } else if facts.features.values().flatten().any(newer_syntax) {
+    } else if facts.features.values().flatten().any(has_newer_syntax) {
         Some(2)
     } else {
         None

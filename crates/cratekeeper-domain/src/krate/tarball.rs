@@ -57,6 +57,7 @@ pub(crate) fn read_contents(
         exceeded: false,
     };
     let mut archive = tar::Archive::new(unpacked);
+
     let mut walk = Walk {
         paths: Paths::of(name, version),
         bounds,
@@ -67,6 +68,8 @@ pub(crate) fn read_contents(
     let walked = walk.all(&mut archive);
     let mut unpacked = archive.into_inner();
     let ended = walked.and_then(|()| must_end(&mut unpacked));
+
+    // Exceeding the limit also fails the walk, which would report the tarball as corrupt.
     if unpacked.exceeded {
         return too_large(format!(
             "the tarball is too large: it unpacks to more than {} bytes; leave out files that users do not need (`exclude` in Cargo.toml)",
@@ -120,17 +123,16 @@ impl Walk {
 
     fn read_long_name<R: Read>(&mut self, entry: &mut tar::Entry<'_, R>) -> Result<(), Rejection> {
         let mut name = Vec::new();
-        let bounded = entry.take(PATH_BYTES_MAX as u64 + 2);
-        { bounded }.read_to_end(&mut name).map_err(unreadable)?;
+        entry.take(PATH_BYTES_MAX as u64 + 2).read_to_end(&mut name).map_err(unreadable)?;
         if name.last() == Some(&0) {
             name.pop();
         }
         // Tar readers handle each of these differently.
-        let odd = self.long_name.is_some()
+        let is_ambiguous = self.long_name.is_some()
             || entry.header().as_gnu().is_none()
             || name.is_empty()
             || name.contains(&0);
-        if odd {
+        if is_ambiguous {
             return invalid(
                 "the tarball contains a long file name that tools interpret differently; build it with `cargo package`",
             );

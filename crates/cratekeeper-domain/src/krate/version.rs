@@ -26,18 +26,22 @@ impl Version {
             )),
         }
     }
+
     /// For versions that were computed, and not read from a text.
     pub(crate) fn new(version: semver::Version) -> Version {
         Version(version)
     }
+
     /// Returns the lowest prerelease with these numbers, such as `1.2.0-0`.
     pub(crate) fn lowest_of(major: u64, minor: u64, patch: u64) -> Version {
         let pre = semver::Prerelease::new("0").unwrap_or_default();
         Version(semver::Version { pre, ..semver::Version::new(major, minor, patch) })
     }
+
     pub fn semver(&self) -> &semver::Version {
         &self.0
     }
+
     /// Returns whether cargo can replace one version by the other, as long as the requirement is an ordinary one such as `1.2`.
     pub(crate) fn is_compatible_with(&self, other: &Version) -> bool {
         let leading = |version: &semver::Version| match (version.major, version.minor) {
@@ -47,10 +51,12 @@ impl Version {
         };
         leading(&self.0) == leading(&other.0)
     }
+
     /// Sort key for the newest version of a crate, which has the greatest rank. Releases come before prereleases.
     pub fn rank(&self) -> impl Ord {
         (self.0.pre.is_empty(), &self.0)
     }
+
     /// The part that must be unique in a crate.
     pub fn without_build(&self) -> semver::Version {
         let mut version = self.0.clone();

@@ -38,6 +38,7 @@ impl CrateName {
         }
         Ok(CrateName(text.to_owned()))
     }
+
     pub fn canonical(&self) -> CanonicalName {
         CanonicalName(canonicalize(&self.0))
     }
@@ -75,6 +76,7 @@ impl CanonicalName {
         }
         Ok(canonical)
     }
+
     /// Only for a text that is known to be the name of a crate, such as its ID.
     pub(super) fn of_valid(name: &str) -> CanonicalName {
         CanonicalName(canonicalize(name))

@@ -16,6 +16,7 @@ impl IdentityHash {
         hasher.update(subject);
         IdentityHash(hasher.finalize().into())
     }
+
     pub fn parse(text: &str) -> Result<IdentityHash, Rejection> {
         let mut hash = [0; 32];
         let is_lower = !text.contains(|c: char| c.is_ascii_uppercase());

@@ -25,6 +25,7 @@ impl Login {
         }
         Ok(Login(text.to_owned()))
     }
+
     /// Turns a name into a login, with `-` for all characters that logins cannot contain. The result can still be invalid.
     pub fn suggested(name: &str) -> String {
         let letters = name.chars().map(|letter| match letter {

@@ -8,8 +8,10 @@ use crate::krate::{StoredDocs, Version};
 use crate::name::{CrateName, Login};
 use crate::state::ownership::Ownership;
 
+/// What decisions need to know about a crate. Dependencies and features are only in its events and its index file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Krate {
+    /// The spelling of the first publish, which all later versions must have.
     pub name: CrateName,
     pub created_ms: u64,
     pub ownership: Ownership,
@@ -18,6 +20,7 @@ pub struct Krate {
     pub versions: BTreeMap<semver::Version, PublishedVersion>,
 }
 
+/// A version of a crate. It stays here after its removal, so that no one can reuse its number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublishedVersion {
     pub version: Version,
@@ -34,12 +37,18 @@ pub struct PublishedVersion {
 }
 
 impl Krate {
+    /// Returns the version with this number, even if it was removed or has other build metadata.
+    pub(crate) fn version(&self, version: &Version) -> Option<&PublishedVersion> {
+        self.versions.get(&version.without_build())
+    }
+
     /// Returns the versions that no administrator has removed.
     pub(crate) fn available(&self) -> impl Iterator<Item = &PublishedVersion> {
         let versions = self.versions.values();
         versions.filter(|version| version.removal.is_none())
     }
 
+    /// Applies the next event of the stream. `krate` is `None` before the first one.
     pub(crate) fn fold(krate: &mut Option<Krate>, event: &CrateEvent, recorded: &RecordedEvent) {
         if let CrateEvent::CrateCreated { name } = event {
             *krate = Some(Krate {
@@ -49,17 +58,20 @@ impl Krate {
                 versions: BTreeMap::new(),
             });
         } else if let Some(krate) = krate {
-            krate.fold_later(event, recorded);
+            krate.apply(event, recorded);
         }
     }
 
-    fn fold_later(&mut self, event: &CrateEvent, recorded: &RecordedEvent) {
+    fn apply(&mut self, event: &CrateEvent, recorded: &RecordedEvent) {
         match event {
             // Always the first event, which `fold` handles.
             CrateEvent::CrateCreated { .. } => {}
             CrateEvent::VersionPublished { facts, checksum, published_at_ms, .. } => {
                 // An imported crate is as old as its first version.
-                self.created_ms = published_at_ms.unwrap_or(u64::MAX).min(self.created_ms);
+                if let Some(original_ms) = *published_at_ms {
+                    self.created_ms = self.created_ms.min(original_ms);
+                }
+
                 let published = PublishedVersion {
                     version: facts.version.clone(),
                     checksum: *checksum,
@@ -72,25 +84,27 @@ impl Krate {
                 };
                 self.versions.insert(facts.version.without_build(), published);
             }
-            CrateEvent::VersionYanked { version } => self.mark(version, true, recorded),
-            CrateEvent::VersionUnyanked { version } => self.mark(version, false, recorded),
+            CrateEvent::VersionYanked { version } => self.set_yanked(version, true, recorded),
+            CrateEvent::VersionUnyanked { version } => self.set_yanked(version, false, recorded),
             CrateEvent::VersionRemoved { version, reason } => {
-                self.change(version, |v| {
-                    v.removal = Some(reason.clone());
-                    v.docs = None;
+                self.change(version, |published| {
+                    published.removal = Some(reason.clone());
+                    published.docs = None;
                 });
             }
             CrateEvent::DocsStored { version, docs } => {
-                self.change(version, |v| v.docs = Some(docs.clone()));
+                self.change(version, |published| published.docs = Some(docs.clone()));
             }
-            CrateEvent::DocsRemoved { version } => self.change(version, |v| v.docs = None),
+            CrateEvent::DocsRemoved { version } => {
+                self.change(version, |published| published.docs = None)
+            }
         }
     }
 
-    fn mark(&mut self, version: &Version, yanked: bool, recorded: &RecordedEvent) {
-        self.change(version, |v| {
-            v.yanked = yanked;
-            v.marked_by.clone_from(&recorded.actor.login);
+    fn set_yanked(&mut self, version: &Version, yanked: bool, recorded: &RecordedEvent) {
+        self.change(version, |published| {
+            published.yanked = yanked;
+            published.marked_by.clone_from(&recorded.actor.login);
         });
     }
 

@@ -49,66 +49,77 @@ impl View {
             _ => None,
         }
     }
+
     pub fn package(&self, id: &PackageId) -> Option<&Package> {
         match self.streams.get(&id.stream())?.as_ref() {
             StreamState::Package(package) => package.as_deref(),
             _ => None,
         }
     }
+
     pub fn account(&self, login: &Login) -> Option<&Account> {
         match self.streams.get(&StreamId::Account(login.clone()))?.as_ref() {
             StreamState::Account(account) => account.as_deref(),
             _ => None,
         }
     }
+
     pub fn installation(&self) -> Option<&Installation> {
         match self.streams.get(&StreamId::Installation)?.as_ref() {
             StreamState::Installation(installation) => installation.as_ref(),
             _ => None,
         }
     }
+
     pub fn upstream(&self, krate: &UpstreamCrateId) -> Option<&UpstreamCrate> {
         match self.streams.get(&StreamId::Upstream(krate.clone()))?.as_ref() {
             StreamState::Upstream(krate) => krate.as_ref(),
             _ => None,
         }
     }
+
     pub fn public(&self, id: &PublicId) -> Option<&PublicPackage> {
         match self.streams.get(&StreamId::Public(id.clone()))?.as_ref() {
             StreamState::Public(package) => Some(package),
             _ => None,
         }
     }
+
     pub fn policy(&self) -> Option<&Policy> {
         match self.streams.get(&StreamId::Policy)?.as_ref() {
             StreamState::Policy(policy) => Some(policy.as_ref()),
             _ => None,
         }
     }
+
     pub fn access(&self) -> &Access {
         match self.streams.get(&StreamId::Access).map(|state| &**state) {
             Some(StreamState::Access(access)) => access,
             _ => Access::initial(),
         }
     }
+
     pub fn storage(&self) -> Option<&Storage> {
         match self.streams.get(&StreamId::Storage)?.as_ref() {
             StreamState::Storage(storage) => Some(storage),
             _ => None,
         }
     }
+
     pub(crate) fn audit(&self) -> Option<&Audit> {
         match self.streams.get(&StreamId::Audit)?.as_ref() {
             StreamState::Audit(audit) => Some(audit),
             _ => None,
         }
     }
+
     pub(crate) fn reported_findings(&self) -> Option<&ReportedFindings> {
         match self.streams.get(&StreamId::Findings)?.as_ref() {
             StreamState::Findings(reported) => Some(reported),
             _ => None,
         }
     }
+
     /// Returns the account to which an identity was linked last.
     pub fn identity(&self, identity: &IdentityHash) -> Option<&Login> {
         match self.streams.get(&StreamId::Identity(*identity))?.as_ref() {
@@ -116,6 +127,7 @@ impl View {
             _ => None,
         }
     }
+
     pub fn session(&self, login: &Login, session: &SessionId) -> Option<&Session> {
         let stream = StreamId::Session(login.clone(), session.clone());
         match self.streams.get(&stream)?.as_ref() {
@@ -123,6 +135,7 @@ impl View {
             _ => None,
         }
     }
+
     pub fn uses(&self, krate: &UpstreamCrateId, login: Option<&Login>) -> Option<&UsedVersions> {
         let stream = StreamId::Use(krate.clone(), login.cloned());
         match self.streams.get(&stream)?.as_ref() {
