@@ -1,49 +1,34 @@
-//! Times in requests and JSON.
+//! Times in headers and addresses.
 
-use cratekeeper_base::timestamp;
-use cratekeeper_domain::{Rejection, shown};
+use cratekeeper_domain::{Day, Rejection, Timestamp, shown};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 use time::macros::format_description;
-
-/// Parses a time and returns it in milliseconds since the Unix epoch.
-pub fn parse_rfc3339(text: &str) -> Result<u64, Rejection> {
-    timestamp::parse_rfc3339(text).ok_or_else(|| {
-        Rejection::invalid(format!(
-            "invalid time `{text}`: expected RFC 3339, for example `2027-01-31T00:00:00Z`"
-        ))
-    })
-}
 
 /// Formats a time like `Tue, 22 Dec 2026 10:15:00 GMT`, for headers.
 pub(crate) fn http_date(time_ms: u64) -> String {
     let format = format_description!(
         "[weekday repr:short], [day] [month repr:short] [year] [hour]:[minute]:[second] GMT"
     );
-    let seconds = i64::try_from(time_ms / 1000).unwrap_or(i64::MAX);
-    let time = OffsetDateTime::from_unix_timestamp(seconds).ok();
-    let time = time.and_then(|time| time.format(format).ok());
-    time.unwrap_or_default()
+    OffsetDateTime::from(Timestamp(time_ms)).format(format).unwrap_or_default()
 }
 
 /// Parses what [`http_date`] returns.
 pub(crate) fn parse_http_date(text: &str) -> Option<u64> {
     let time = OffsetDateTime::parse(text, &Rfc2822).ok()?;
-    Some(u64::try_from(time.unix_timestamp()).ok()? * 1000)
+    (time >= OffsetDateTime::UNIX_EPOCH).then(|| Timestamp::from(time).whole_seconds().ms())
 }
 
 /// Returns the last millisecond of a day such as `2026-12-01`, or of a time. Both must be in the past, because they could still change.
 pub(crate) fn past_moment(text: &str, now_ms: u64) -> Result<u64, Rejection> {
-    let invalid = |sentence| Rejection::invalid(sentence);
-    let time = parse_rfc3339(text).or_else(|_| parse_rfc3339(&format!("{text}T23:59:59.999Z")));
-    let time_ms = time.map_err(|_| {
-        invalid(format!(
+    let Timestamp(time_ms) = text.parse().or_else(|_| text.parse().map(Day::end)).map_err(|_| {
+        Rejection::invalid(format!(
             "invalid moment `{}`: expected a day such as `2026-12-01`, or a time such as `2026-12-01T12:00:00Z`",
             shown(text)
         ))
     })?;
     if now_ms <= time_ms {
-        return Err(invalid(format!(
+        return Err(Rejection::invalid(format!(
             "`{text}` is not over yet; choose an earlier moment. Days end at midnight UTC"
         )));
     }
@@ -52,16 +37,9 @@ pub(crate) fn past_moment(text: &str, now_ms: u64) -> Result<u64, Rejection> {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_base::timestamp::rfc3339;
+    use cratekeeper_domain::parse_rfc3339;
 
     use super::*;
-
-    #[test]
-    fn times_survive_formatting_and_parsing() {
-        let text = rfc3339(1_795_262_400_500);
-        assert_eq!(text, "2026-11-21T12:00:00.5Z");
-        assert_eq!(parse_rfc3339(&text), Ok(1_795_262_400_500));
-    }
 
     #[test]
     fn headers_have_times_in_their_own_format() {
@@ -83,11 +61,5 @@ mod tests {
         for moment in ["", "yesterday", "2026-13-01", "4711"] {
             assert!(past_moment(moment, now_ms).is_err(), "{moment}");
         }
-    }
-
-    #[test]
-    fn the_error_for_an_invalid_time_names_it() {
-        let refused = parse_rfc3339("tomorrow").expect_err("not a time");
-        assert!(refused.sentence.contains("`tomorrow`"));
     }
 }

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use cratekeeper_api::{self as api, AccountList, Acknowledgment, NewAccount, NewIdentity, NewRole};
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{Account, AccountCommand, IdentityHash, Login, Role};
+use cratekeeper_domain::{Account, AccountCommand, IdentityHash, Login, Role, Timestamp};
 use cratekeeper_services::app::App;
 use http::Uri;
 
@@ -31,10 +30,10 @@ pub fn to_api(app: &App, account: &Account) -> api::Account {
         groups: account.groups.iter().cloned().collect(),
         teams: access.teams_of(account).map(ToString::to_string).collect(),
         disabled: account.disabled,
-        created_at: rfc3339(account.created_at_ms),
+        created_at: Timestamp(account.created_at_ms),
         identity: account.identity.map(|identity| identity.to_string()),
-        signed_in_at: account.signed_in_at_ms.map(rfc3339),
-        tokens_sleep_at: tokens_sleep_at_ms.map(rfc3339),
+        signed_in_at: account.signed_in_at_ms.map(Timestamp),
+        tokens_sleep_at: tokens_sleep_at_ms.map(Timestamp),
         crates_without_owner: None,
     }
 }

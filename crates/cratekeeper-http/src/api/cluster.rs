@@ -11,8 +11,8 @@ use cratekeeper_api::{
     SnapshotTaken, Successor,
 };
 use cratekeeper_backup::{BackupStatus, BackupStatusCache};
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{ClusterStatus, MemberRole, MemberStatus, MembershipError};
+use cratekeeper_domain::Timestamp;
 use cratekeeper_services::app::App;
 use cratekeeper_store::Store;
 use http::Method;
@@ -188,7 +188,7 @@ fn status_to_api(
         members: status.members.into_iter().map(member_to_api).collect(),
         backup: backup.map(|backup| LastBackup {
             location: backup.location,
-            finished_at: backup.finished_at_ms.map(rfc3339),
+            finished_at: backup.finished_at_ms.map(Timestamp),
             sequence: backup.sequence,
             problem: backup.problem,
         }),
@@ -215,6 +215,6 @@ fn member_to_api(member: MemberStatus) -> Member {
         release: member.release,
         feature_level_max: member.feature_level_max,
         free_disk_bytes: member.free_disk_bytes,
-        certificate_expires_at: member.certificate_expires_at_ms.map(rfc3339),
+        certificate_expires_at: member.certificate_expires_at_ms.map(Timestamp),
     }
 }

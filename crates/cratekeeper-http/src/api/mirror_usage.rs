@@ -146,7 +146,7 @@ pub async fn daily_downloads(
         sum.downloads = sum.downloads.saturating_add(count.all);
         sum.from_cache = sum.from_cache.saturating_add(count.cached);
         sum.days.push(MirrorDownloadsOfDay {
-            date: date.to_string(),
+            date: date.into(),
             downloads: count.all,
             from_cache: count.cached,
         });

@@ -6,8 +6,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, FaultyCrateList};
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{CRATES_IO, CrateName, Fault, Format, Problem, Visibility};
+use cratekeeper_domain::{CRATES_IO, CrateName, Fault, Format, Problem, Timestamp, Visibility};
 use cratekeeper_mirror::Coverage;
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::sboms::Verdicts;
@@ -80,7 +79,7 @@ pub(crate) async fn list(
     Ok(Json(FaultyCrateList {
         next: faulty.next().and(crates.last()).map(|krate| krate.name.clone()),
         crates,
-        advisories_changed_at: advisories_ms.map(rfc3339),
+        advisories_changed_at: advisories_ms.map(Timestamp),
     }))
 }
 

@@ -5,9 +5,8 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{LogRestore, NamedVersion, ProvenEntry, VersionProofs, WantedProofs};
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{LogSince, ProvenVersions, SeenLog};
-use cratekeeper_domain::{CanonicalName, CrateName, Version};
+use cratekeeper_domain::{CanonicalName, CrateName, Timestamp, Version};
 use cratekeeper_services::app::App;
 use cratekeeper_wire::TreeHead;
 use cratekeeper_wire::checkpoint::{Checkpoint, encode_hash};
@@ -152,7 +151,7 @@ fn answer(app: &App, proven: ProvenVersions, is_continued: bool) -> VersionProof
             .collect(),
         restores: restores
             .into_iter()
-            .map(|restore| LogRestore { time: rfc3339(restore.time_ms), kept: restore.kept })
+            .map(|restore| LogRestore { time: Timestamp(restore.time_ms), kept: restore.kept })
             .collect(),
     }
 }

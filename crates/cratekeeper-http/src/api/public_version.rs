@@ -1,8 +1,7 @@
 //! What `GET /api/v1/upstreams/{upstream}/crates/{name}/{version}` returns for a version of a public package.
 
 use cratekeeper_api::{MirroredFile, MirroredVersion, RefusedPart};
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{Format, PublicId, Verdict};
+use cratekeeper_domain::{Format, PublicId, Timestamp, Verdict};
 use cratekeeper_formats::public::ListedFile;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
@@ -75,7 +74,7 @@ pub(super) async fn explain(
         checksum: used.map_or_else(String::new, |file| file.checksum.to_string()),
         received_checksum: changed.map(|file| file.integrity.to_string()),
         yanked: is_python && listed.is_some_and(|it| it.deprecated.is_some()),
-        published_at: judged.published_ms.map(rfc3339),
+        published_at: judged.published_ms.map(Timestamp),
         license: judged.license,
         verdict,
         rule,

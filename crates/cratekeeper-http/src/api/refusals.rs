@@ -9,7 +9,7 @@ use axum::extract::State;
 use cratekeeper_api::exception_command::{exception_command, exception_target};
 use cratekeeper_api::mirrored::version_page;
 use cratekeeper_api::{Refusal, RefusalList, RefusedClient};
-use cratekeeper_base::timestamp::rfc3339;
+use cratekeeper_domain::Timestamp;
 use cratekeeper_mirror::is_private;
 use cratekeeper_services::app::App;
 use cratekeeper_services::refusals::{ClientKind, RefusalEntry, RefusalKey};
@@ -146,8 +146,8 @@ fn row_to_api(entries: &[&RefusalEntry], is_named: impl Fn(ClientKind) -> bool) 
         rule: key.rule.clone(),
         withheld: key.withheld,
         count,
-        first_at: rfc3339(first_ms.unwrap_or(last.first_ms)),
-        last_at: rfc3339(last.last_ms),
+        first_at: Timestamp(first_ms.unwrap_or(last.first_ms)),
+        last_at: Timestamp(last.last_ms),
         clients,
         more_clients,
         page: version_page(&id, &key.version),

@@ -8,11 +8,9 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, Retention, RetentionDryRun, RetentionNotice, RetentionRun};
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{
-    Feature, Format, Pattern, RetentionRules, StorageCommand, VersionSelection,
+    Day, Feature, Format, Pattern, RetentionRules, StorageCommand, Timestamp, VersionSelection,
 };
-use cratekeeper_formats::retention::date;
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention;
 use http::Uri;
@@ -49,13 +47,13 @@ pub(crate) async fn show(
     }
     let obstacles = retention::obstacles(&app).await?;
     let delays = obstacles.into_iter().map(|obstacle| match obstacle.until {
-        Some(day) => format!("{} This ends on {}.", obstacle.reason, date(day)),
+        Some(day) => format!("{} This ends on {}.", obstacle.reason, Day(day)),
         None => obstacle.reason,
     });
 
     Ok(Json(Retention {
         rules: storage.rules().into(),
-        applied_at: applied.map(|it| rfc3339(it.applied_at_ms)),
+        applied_at: applied.map(|it| Timestamp(it.applied_at_ms)),
         applied_by: applied.and_then(|it| it.applied_by.as_ref().map(ToString::to_string)),
         last_run: (storage.last_run.as_ref())
             .map(|it| RetentionRun::new(&it.summary, it.completed_at_ms)),

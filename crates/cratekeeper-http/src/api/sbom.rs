@@ -9,10 +9,9 @@ use axum::extract::{Extension, Request, State};
 use axum::response::{IntoResponse, Response};
 use cratekeeper_api::{ReplacedSbom, SbomRelease, SbomUpload};
 use cratekeeper_base::compute;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{
     AuditCommand, Checksum, Login, PackageId, SbomChange, SbomCommand, SbomObject, SbomOrigin,
-    StoredSbom, Visibility,
+    StoredSbom, Timestamp, Visibility,
 };
 use cratekeeper_formats::sbom::{self, SBOM_BYTES_MAX, Sbom};
 use cratekeeper_services::app::App;
@@ -171,7 +170,7 @@ pub fn cyclonedx_of<'a>(
         }
 
         let visibility = visibility.clone();
-        let subject = [id.to_string(), version.to_owned(), rfc3339(stored_at_ms)];
+        let subject = [id.to_string(), version.to_owned(), Timestamp(stored_at_ms).to_string()];
         app.compute(move |app| {
             let mut hidden = BTreeSet::new();
             for component in all.components() {
@@ -202,7 +201,7 @@ fn outcome(found: ResolvedRelease, before: Option<StoredSbom>, checksum: Checksu
         unchanged,
         replaced: before.filter(|_| !unchanged).map(|stored| ReplacedSbom {
             packages: stored.list.packages,
-            stored_at: rfc3339(stored.stored_at_ms),
+            stored_at: Timestamp(stored.stored_at_ms),
             stored_by: stored.stored_by.as_ref().map(Login::to_string),
         }),
     }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use cratekeeper_api::{self as api, Acknowledgment, TeamGroups, TeamList, TeamQuota};
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{AccessCommand, Login, Owner, Rejection, Team, TeamName};
+use cratekeeper_domain::words::listed;
+use cratekeeper_domain::{AccessCommand, Login, Owner, Rejection, Team, TeamName, Timestamp};
 use cratekeeper_services::app::App;
 
 use crate::api::package::sole_owners::only_managed_by;
@@ -25,7 +25,7 @@ fn to_api(name: &TeamName, team: &Team) -> api::Team {
         id: team.id,
         groups: team.groups.iter().cloned().collect(),
         members: team.members.keys().map(ToString::to_string).collect(),
-        created_at: rfc3339(team.created_at_ms),
+        created_at: Timestamp(team.created_at_ms),
         quota_bytes: team.quota_bytes,
     }
 }
@@ -144,7 +144,7 @@ pub async fn remove_team(app: &Arc<App>, caller: &Caller, team: TeamName) -> Res
 
 /// Names the first crates of a list.
 fn first_of(crates: &[String]) -> String {
-    let named = crates.iter().take(CRATES_NAMED_MAX).cloned().collect::<Vec<_>>().join(", ");
+    let named = listed(crates.iter().take(CRATES_NAMED_MAX));
     match crates.len().saturating_sub(CRATES_NAMED_MAX) {
         0 => named,
         more => format!("{named} and {more} more crates"),

@@ -7,9 +7,9 @@ use axum::Json;
 use axum::extract::{Path, State};
 use cratekeeper_api::{self as api, Acknowledgment, IssuedToken, NewToken, TokenList};
 use cratekeeper_base::random_bytes;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{
-    Account, AccountCommand, IssueToken, Login, Pattern, Scope, Token, TokenId, TokenText,
+    Account, AccountCommand, IssueToken, Login, Pattern, Scope, Timestamp, Token, TokenId,
+    TokenText,
 };
 use cratekeeper_services::app::App;
 use tokio::time::Instant;
@@ -19,7 +19,6 @@ use crate::error::ApiError;
 use crate::request::body::IncomingBody;
 use crate::request::caller::Caller;
 use crate::schema::LoginPath;
-use crate::time::parse_rfc3339;
 
 /// A node that is behind looks for a token it does not know for so long.
 const TOKEN_LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -32,8 +31,8 @@ pub fn to_api(account: &Account, token: &Token) -> api::Token {
         login: account.login.to_string(),
         scopes: token.scopes.iter().map(ToString::to_string).collect(),
         crates: token.crates.iter().map(ToString::to_string).collect(),
-        created_at: rfc3339(token.created_at_ms),
-        expires_at: token.expires_at_ms.map(rfc3339),
+        created_at: Timestamp(token.created_at_ms),
+        expires_at: token.expires_at_ms.map(Timestamp),
         revoked: token.revoked,
     }
 }
@@ -101,7 +100,7 @@ pub(crate) async fn issue(
         hash: text.hash(),
         scopes: Scope::of_new_token(scopes, &crates),
         crates,
-        expires_at_ms: new.expires_at.as_deref().map(parse_rfc3339).transpose()?,
+        expires_at_ms: new.expires_at.as_deref().map(str::parse).transpose()?.map(Timestamp::ms),
     });
     caller.execute(command).await?;
     Ok(Json(IssuedToken { id: token.as_str().to_owned(), token: text.as_str().to_owned() }))

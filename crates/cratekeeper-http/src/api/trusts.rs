@@ -9,9 +9,9 @@ use cratekeeper_api::{
     TrustList,
 };
 use cratekeeper_base::random_bytes;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{
-    AccessCommand, Login, PackageId, Pattern, Scope, TrustId, TrustedJobs, TrustedPipeline,
+    AccessCommand, Login, PackageId, Pattern, Scope, Timestamp, TrustId, TrustedJobs,
+    TrustedPipeline,
 };
 use cratekeeper_services::app::App;
 use http::Uri;
@@ -39,7 +39,7 @@ fn to_api(known: &TrustedJobs, issuers: &[Issuer]) -> api::Trust {
         crates: trust.crates.iter().map(ToString::to_string).collect(),
         ids: known.ids.clone(),
         created_by: known.by.as_ref().map(ToString::to_string),
-        created_at: rfc3339(known.since_ms),
+        created_at: Timestamp(known.since_ms),
     }
 }
 

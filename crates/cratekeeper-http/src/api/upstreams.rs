@@ -9,11 +9,10 @@ use cratekeeper_api::{
     self as api, AcceptedChecksum, Acknowledgment, MirroredVersion, Upstream, UpstreamList,
 };
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::FirstUse;
 use cratekeeper_domain::{
-    Checksum, CratePolicy, Format, PRIVATE_NAMES, Scope, UpstreamCommand, UpstreamCrateId,
-    UpstreamName, UpstreamVersion, Verdict, Version,
+    Checksum, CratePolicy, Format, PRIVATE_NAMES, Scope, Timestamp, UpstreamCommand,
+    UpstreamCrateId, UpstreamName, UpstreamVersion, Verdict, Version,
 };
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::{Mirror, MirrorFailure, Space, is_private};
@@ -130,7 +129,7 @@ fn state_to_api(name: &UpstreamName, offline: bool, health: &Health, space: Spac
         index: String::new(),
         source: String::new(),
         offline,
-        last_contact: last_contact_ms(health).map(rfc3339),
+        last_contact: last_contact_ms(health).map(Timestamp),
         failures: health.failures,
         paused_seconds: health.pause().as_secs_f64().ceil() as u64,
         last_failure: None,
@@ -209,17 +208,17 @@ pub fn sees_logins(caller: &Caller) -> bool {
 
 fn first_use_to_api(first: &FirstUse, sees_logins: bool) -> api::FirstUse {
     let login = first.login.as_ref().filter(|_| sees_logins);
-    api::FirstUse { login: login.map(ToString::to_string), time: rfc3339(first.time_ms) }
+    api::FirstUse { login: login.map(ToString::to_string), time: Timestamp(first.time_ms) }
 }
 
 /// Returns the name of a verdict, its rule and its end.
-pub(super) fn verdict_to_api(verdict: Verdict) -> (String, Option<String>, Option<String>) {
+pub(super) fn verdict_to_api(verdict: Verdict) -> (String, Option<String>, Option<Timestamp>) {
     let (name, rule, until_ms) = match verdict {
         Verdict::Free => ("free", None, None),
         Verdict::Hidden { rule, until_ms } => ("hidden", Some(rule), until_ms),
         Verdict::Denied { rule, until_ms } => ("denied", Some(rule), until_ms),
     };
-    (name.to_owned(), rule, until_ms.map(rfc3339))
+    (name.to_owned(), rule, until_ms.map(Timestamp))
 }
 
 fn version_to_api(
@@ -238,7 +237,7 @@ fn version_to_api(
         checksum: line.checksum.to_string(),
         received_checksum: received.map(|line| line.checksum.to_string()),
         yanked: line.yanked,
-        published_at: recorded.published_ms.map(rfc3339),
+        published_at: recorded.published_ms.map(Timestamp),
         license: recorded.license.clone(),
         verdict,
         rule,

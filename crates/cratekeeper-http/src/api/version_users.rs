@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use cratekeeper_api::{RecordGap, VersionUser, VersionUsers};
-use cratekeeper_base::timestamp::rfc3339;
+use cratekeeper_domain::{Day, Timestamp};
 use cratekeeper_downloads::{Coverage, Downloader, Evidence, Lack, Usage};
 use cratekeeper_services::app::App;
 
@@ -48,10 +48,9 @@ pub(crate) async fn list(
         let (krate, version) = requested(&path)?;
         app.downloaded_by.users(&krate, &version.to_string()).await
     };
-    let since_s = coverage.since.map(|time| time.unix_timestamp().unsigned_abs());
     Ok(Json(VersionUsers {
         users: users.iter().map(user_to_api).collect(),
-        recorded_since: since_s.map(|seconds| rfc3339(seconds * 1000)),
+        recorded_since: coverage.since.map(|time| Timestamp::from(time).whole_seconds()),
         gaps: gaps_to_api(&coverage),
     }))
 }
@@ -67,8 +66,8 @@ fn user_to_api((who, usage): (&Downloader, &Usage)) -> VersionUser {
     VersionUser {
         kind: kind.to_owned(),
         name: who.has_name().then(|| who.as_str().to_owned()),
-        first_day: usage.first.to_string(),
-        last_day: usage.last.to_string(),
+        first_day: usage.first.into(),
+        last_day: usage.last.into(),
         downloaded: usage.evidence == Evidence::Download,
     }
 }
@@ -85,7 +84,7 @@ fn gaps_to_api(coverage: &Coverage) -> Vec<RecordGap> {
                 Lack::Node(node) => ("node", Some(node)),
                 Lack::PartOfNode(node) => ("part_of_node", Some(node)),
             };
-            RecordGap { day: day.to_string(), lacks: lacks.to_owned(), node }
+            RecordGap { day: Day::from(*day), lacks: lacks.to_owned(), node }
         })
         .collect()
 }

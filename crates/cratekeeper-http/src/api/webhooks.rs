@@ -7,7 +7,7 @@ use axum::extract::{Path, State};
 use cratekeeper_api::{
     self as api, Acknowledgment, ResendEvents, SkippedEvents, TestedWebhook, WebhookList,
 };
-use cratekeeper_base::timestamp::rfc3339;
+use cratekeeper_domain::Timestamp;
 use cratekeeper_services::app::App;
 use cratekeeper_services::webhooks::{
     Message, Position, ResendRequest, Webhook, resend, stored_position,
@@ -83,7 +83,7 @@ impl From<Progress> for api::Webhook {
             owners: webhook.owners.iter().map(ToString::to_string).collect(),
             sequence,
             waiting,
-            failing_since: problem.as_ref().map(|problem| rfc3339(problem.since_ms)),
+            failing_since: problem.as_ref().map(|problem| Timestamp(problem.since_ms)),
             problem: problem.map(|problem| problem.text),
             skipped: skipped.map(|skipped| SkippedEvents {
                 after: skipped.after,

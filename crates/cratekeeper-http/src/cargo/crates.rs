@@ -6,9 +6,8 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use cratekeeper_api::{self as api, CratesIoCrate, ListedVersion, ToApi, VersionList};
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{CrateSummary, VersionSummary};
-use cratekeeper_domain::{CrateName, Version, VersionFacts, Visibility};
+use cratekeeper_domain::{CrateName, Timestamp, Version, VersionFacts, Visibility};
 use cratekeeper_downloads::PackageDownloads;
 use cratekeeper_services::app::App;
 
@@ -199,8 +198,8 @@ pub(crate) fn crates_io_crate(app: &App, krate: &CrateSummary) -> Result<CratesI
         recent_downloads: recent.get(id.as_str()).copied().unwrap_or_default().into(),
         yanked: newest.is_none(),
         trustpub_only: krate.only_jobs_publish,
-        created_at: rfc3339(krate.created_at_ms),
-        updated_at: rfc3339(krate.updated_at_ms),
+        created_at: Timestamp(krate.created_at_ms),
+        updated_at: Timestamp(krate.updated_at_ms),
     })
 }
 
@@ -259,7 +258,7 @@ fn list_version(
 pub(crate) fn version_to_api(krate: &CrateName, version: &VersionSummary) -> api::VersionSummary {
     let published_by = version.published_by.as_ref();
     let number = version.version.to_string();
-    let published_at = rfc3339(version.published_at_ms);
+    let published_at = Timestamp(version.published_at_ms);
     api::VersionSummary {
         checksum: version.checksum.to_string(),
         tarball_bytes: version.tarball_bytes,
@@ -270,7 +269,7 @@ pub(crate) fn version_to_api(krate: &CrateName, version: &VersionSummary) -> api
         crate_size: version.tarball_bytes,
         dl_path: format!("/api/v1/crates/{krate}/{number}/download"),
         num: number.clone(),
-        created_at: published_at.clone(),
+        created_at: published_at,
         version: number,
         published_at,
     }

@@ -10,7 +10,7 @@ use cratekeeper_api::{
     CrateDownloads, ExtraDownloads, OtherDownloads, VersionDownloadList, VersionDownloads,
 };
 use cratekeeper_cluster::VersionSummary;
-use cratekeeper_domain::Version;
+use cratekeeper_domain::{Day, Version};
 use cratekeeper_downloads::{Count, PackageDownloads};
 use cratekeeper_services::app::App;
 use time::Date;
@@ -92,7 +92,7 @@ fn by_day(downloads: &PackageDownloads, versions: &[(usize, &Version)]) -> Crate
                 Some((id, _)) => version_downloads.push(VersionDownloads {
                     version: *id,
                     num: num.clone(),
-                    date: day.to_string(),
+                    date: Day::from(*day),
                     downloads: count.all,
                     pipeline_downloads: count.by_jobs,
                 }),
@@ -100,9 +100,9 @@ fn by_day(downloads: &PackageDownloads, versions: &[(usize, &Version)]) -> Crate
             }
         }
     }
-    version_downloads.sort_by(|one, other| one.date.cmp(&other.date));
+    version_downloads.sort_by_key(|it| it.date);
     let extra = others.into_iter().map(|(day, count)| ExtraDownloads {
-        date: day.to_string(),
+        date: day.into(),
         downloads: count.all,
         pipeline_downloads: count.by_jobs,
     });
@@ -110,7 +110,7 @@ fn by_day(downloads: &PackageDownloads, versions: &[(usize, &Version)]) -> Crate
         version_downloads,
         meta: OtherDownloads {
             extra_downloads: extra.collect(),
-            complete_since: downloads.complete_since.map(|day| day.to_string()),
+            complete_since: downloads.complete_since.map(Day::from),
         },
     }
 }

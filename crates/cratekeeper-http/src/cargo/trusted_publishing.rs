@@ -8,8 +8,10 @@ use axum::extract::{FromRequestParts, Request, State};
 use axum::response::Response;
 use cratekeeper_api::{ExchangedToken, IdentityToken};
 use cratekeeper_base::random_bytes;
-use cratekeeper_base::timestamp::{now_ms, rfc3339};
-use cratekeeper_domain::{Credential, Feature, Rejection, SessionCommand, SessionId, TokenText};
+use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_domain::{
+    Credential, Feature, Rejection, SessionCommand, SessionId, Timestamp, TokenText,
+};
 use cratekeeper_identity::{VerifiedToken, exchanged};
 use cratekeeper_services::app::App;
 
@@ -55,7 +57,7 @@ pub(crate) async fn exchange(
             (secret.as_str().to_owned(), expires_at_ms)
         }
     };
-    Ok(Json(ExchangedToken { token, expires_at: rfc3339(expires_at_ms) }))
+    Ok(Json(ExchangedToken { token, expires_at: Timestamp(expires_at_ms) }))
 }
 
 /// Returns a token for the job with this identity token, and the time at which it expires. It begins a session, so it is for clients that are about to

@@ -11,10 +11,9 @@ use axum::extract::Path;
 use axum::response::Response;
 use axum::routing::{delete, get, post};
 use bytes::Bytes;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{
-    Event, Format, Mark, Owner, PackageChange, PackageEvent, PackageId, PackagePart, TokenText,
-    VersionMark,
+    Event, Format, Mark, Owner, PackageChange, PackageEvent, PackageId, PackagePart, Timestamp,
+    TokenText, VersionMark,
 };
 use cratekeeper_formats::gem;
 use cratekeeper_formats::package::PackageListing;
@@ -262,11 +261,10 @@ async fn specification(
         let fault = format!("event {} published no files", file.sequence);
         return Err(ApiError::broken("cannot describe the gem", fault));
     };
-    let time = rfc3339(file.published_at_ms);
     let described = gem::specification(&gem::PublishedGem {
         name: id.name(),
         version: &version,
-        day: time.split('T').next().unwrap_or_default(),
+        day: &Timestamp(file.published_at_ms).day().to_string(),
         summary: &upload.description,
         facts: &upload.facts,
     });

@@ -4,9 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::UpstreamFile;
-use cratekeeper_domain::{Feature, Format, UpstreamCrateId, Verdict, Version};
+use cratekeeper_domain::{Feature, Format, Timestamp, UpstreamCrateId, Verdict, Version};
 use cratekeeper_mirror::{
     FRESH_FOR, FailureKind, Mirror, MirrorFailure, MirroredTarball, Origin, UPDATE_FRESH_FOR,
     is_private,
@@ -191,7 +190,7 @@ pub async fn tarball(
     })?;
     if let Verdict::Denied { rule, until_ms } = &found.rules().verdict {
         mirror.measures.refusals.deny.increment(1);
-        let verdict = (rule.as_str(), until_ms.map(rfc3339));
+        let verdict = (rule.as_str(), until_ms.map(|ms| Timestamp(ms).to_string()));
         let (policy, url) = (app.cluster.policy()?, &app.settings.public_url);
         let refusal = MirrorFailure::refused(&krate, &file.name, &version, verdict, &policy, url);
         return Err(refusal.into());

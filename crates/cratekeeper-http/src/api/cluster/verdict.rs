@@ -1,7 +1,8 @@
 //! Whether the cluster works, and what to do if it does not. The page **Cluster**, the API and `cratekeeper cluster status` say the same.
 
-use cratekeeper_base::timestamp::{now_ms, rfc3339};
+use cratekeeper_base::timestamp::now_ms;
 use cratekeeper_cluster::{ClusterStatus, DiskCondition, MemberRole, MemberStatus, ReadError};
+use cratekeeper_domain::Timestamp;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_services::app::{App, ReadAccess};
 
@@ -137,8 +138,7 @@ fn certificate_problem(member: &MemberStatus, now_ms: u64) -> Option<String> {
         _ if time_ms < now_ms + CERTIFICATE_WARNING_MS => "expires",
         _ => return None,
     };
-    let time = rfc3339(time_ms);
-    let day = time.split('T').next().unwrap_or(&time);
+    let day = Timestamp(time_ms).day();
     let name = &member.name;
     Some(format!(
         "A certificate of {name} {expires} on {day}. Replace its files; the node then loads them automatically."

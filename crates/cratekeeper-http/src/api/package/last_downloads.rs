@@ -6,8 +6,8 @@ use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{LastDownloads, MissingNode};
 use cratekeeper_base::timestamp::now_ms;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::QuestionError;
+use cratekeeper_domain::Timestamp;
 use cratekeeper_services::app::App;
 use http::Uri;
 
@@ -45,12 +45,12 @@ pub(crate) async fn show(
         Ok(as_published(app, wanted)?)
     });
     let id = finding.await?;
-    let asked_at = rfc3339(now_ms());
+    let asked_at = Timestamp(now_ms());
     let collected = app.downloads.collect_last(&app.cluster, &id).await?;
     let missing = collected.missing.into_iter().map(|it| MissingNode {
         node: it.node,
         has_older_release: it.reason == QuestionError::OlderRelease,
-        known_until: it.known_until_ms.map(rfc3339),
+        known_until: it.known_until_ms.map(Timestamp),
     });
     Ok(Json(LastDownloads {
         asked_at,

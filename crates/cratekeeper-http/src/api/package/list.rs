@@ -5,8 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{PackageList, PackageSummary, PageMeta};
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{CrateName, Format, PackageId, SearchQuery, Visibility};
+use cratekeeper_domain::{CrateName, Format, PackageId, SearchQuery, Timestamp, Visibility};
 use cratekeeper_services::app::App;
 use http::Uri;
 
@@ -87,7 +86,7 @@ fn summary(
         owners: texts(&package.ownership.owners),
         newest_version: newest,
         description: description.filter(|text| !text.is_empty()),
-        created_at: rfc3339(package.created_at_ms),
+        created_at: Timestamp(package.created_at_ms),
     }))
 }
 
@@ -110,6 +109,6 @@ fn summary_of_crate(
         owners: krate.owners.iter().map(ToString::to_string).collect(),
         newest_version: highest.map(ToString::to_string),
         description: description.filter(|text| !text.is_empty()),
-        created_at: rfc3339(krate.created_at_ms),
+        created_at: Timestamp(krate.created_at_ms),
     }))
 }

@@ -1,9 +1,8 @@
 //! The manifests of an image as JSON, page by page. A manifest can name 4,000 others, so only a few are in memory at the same time.
 
 use cratekeeper_api::{self as api, ImageTag};
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{ContentDigest, ImageName, Login, StoredManifest};
+use cratekeeper_domain::{ContentDigest, Day, ImageName, Login, StoredManifest, Timestamp};
 use cratekeeper_downloads::PackageDownloads;
 use cratekeeper_formats::image::path::Reference;
 use cratekeeper_services::app::App;
@@ -182,11 +181,11 @@ impl Reader<'_> {
             subject: manifest.subject.as_ref().map(ToString::to_string),
             referrers: texts(&referrers),
             pushed_by: known.pushed_by.as_ref().map(Login::to_string),
-            pushed_at: rfc3339(known.pushed_at_ms),
-            restored_at: known.restored_at_ms.map(rfc3339),
+            pushed_at: Timestamp(known.pushed_at_ms),
+            restored_at: known.restored_at_ms.map(Timestamp),
             downloads: total.all,
             pipeline_downloads: total.by_jobs,
-            downloaded_on: last.map(ToString::to_string),
+            downloaded_on: last.copied().map(Day::from),
         })
     }
 
@@ -196,7 +195,7 @@ impl Reader<'_> {
         let tags = stored.into_iter().map(|(name, tag)| ImageTag {
             name: name.to_string(),
             set_by: tag.set_by.as_ref().map(Login::to_string),
-            set_at: rfc3339(tag.set_at_ms),
+            set_at: Timestamp(tag.set_at_ms),
         });
         Ok(tags.collect())
     }

@@ -6,10 +6,8 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, Acknowledgment, DownloadsOfDay, PackageSettings};
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{Format, Keep, OwnershipCommand, PackageId, Scope};
+use cratekeeper_domain::{Day, Format, Keep, OwnershipCommand, PackageId, Scope, Timestamp};
 use cratekeeper_downloads::{Count, PackageDownloads, uses_recorded_since};
-use cratekeeper_formats::retention::date;
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention::scheduled_deletions;
 use http::Uri;
@@ -75,7 +73,7 @@ pub(crate) async fn show(
             id: id.to_string(),
             owners: texts(&known.ownership.owners),
             trustpub_only: known.ownership.only_jobs_publish,
-            created_at: rfc3339(known.created_at_ms),
+            created_at: Timestamp(known.created_at_ms),
             position: is_file_package.then_some(known.position),
             manifests,
             versions,
@@ -90,7 +88,7 @@ pub(crate) async fn show(
 
     let mut found = reading.await?;
     if let Some(id) = planned {
-        found.deletions = deletions(&node, &id).await?;
+        found.deletions = deletions(&app, &id).await?;
     }
     Ok(Json(found))
 }
@@ -102,7 +100,7 @@ async fn deletions(
     let marks = (scheduled_deletions(app, id).await)
         .map_err(|error| ApiError::disturbed("cannot read the marked versions", error))?;
     let to_api =
-        |(release, (day, rule))| api::ScheduledDeletion { release, rule, delete_on: date(day) };
+        |(release, (day, rule))| api::ScheduledDeletion { release, rule, delete_on: Day(day) };
     Ok(marks.into_iter().map(to_api).collect())
 }
 
@@ -111,7 +109,7 @@ fn keep_to_api((release, keep): (&String, &Keep)) -> api::Keep {
         release: release.clone(),
         reason: keep.reason.clone(),
         kept_by: keep.kept_by.as_ref().map(ToString::to_string),
-        kept_at: rfc3339(keep.kept_at_ms),
+        kept_at: Timestamp(keep.kept_at_ms),
     }
 }
 
@@ -122,13 +120,13 @@ fn by_day(downloads: &PackageDownloads) -> api::Downloads {
         days.entry(*day).or_default().add(*count);
     }
     let days = days.into_iter().map(|(day, count)| DownloadsOfDay {
-        day: day.to_string(),
+        day: day.into(),
         downloads: count.all,
         pipeline_downloads: count.by_jobs,
     });
     api::Downloads {
-        today: downloads.today.to_string(),
-        complete_since: downloads.complete_since.map(|day| day.to_string()),
+        today: downloads.today.into(),
+        complete_since: downloads.complete_since.map(Day::from),
         days: days.collect(),
     }
 }

@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use axum::Json;
 use cratekeeper_api::{self as api, Acknowledgment, Removal, VersionSettings};
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, NewestVersion, ReadError};
 use cratekeeper_domain::{
-    Command, CrateCommand, CrateName, Format, Mark, Package, PackageChange, PackageId,
-    PackageVersion, PublishedFile, Retirement, Scope, Version, VersionMark, Visibility,
+    Command, CrateCommand, CrateName, Day, Format, Mark, Package, PackageChange, PackageId,
+    PackageVersion, PublishedFile, Retirement, Scope, Timestamp, Version, VersionMark, Visibility,
 };
 use cratekeeper_downloads::{Count, PackageDownloads};
 use cratekeeper_formats::maven::completion::is_completion;
@@ -257,17 +256,18 @@ fn version_to_api(
     let files = uploaded
         .map(|it| api::PackageFile::new(&it.file, it.imported.as_ref().map(|it| &it.origin)));
     let imports = known.files.values().filter_map(|it| it.imported.as_deref());
-    let used_there = imports.clone().filter_map(|it| it.origin.used_on()).max();
-    let used_here = downloads.used_on.get(version).map(ToString::to_string);
+    let used_there =
+        imports.clone().filter_map(|it| it.origin.used_on_ms).max().map(|ms| Timestamp(ms).day());
+    let used_here = downloads.used_on.get(version).copied().map(Day::from);
     api::PackageVersion {
         version: version.to_owned(),
         state: known.mark.as_str().to_owned(),
         message: known.message.clone(),
         published_by: first.and_then(|it| it.published_by.as_ref().map(ToString::to_string)),
-        published_at: rfc3339(first.map_or(0, |it| it.published_at_ms)),
-        updated_at: Some(rfc3339(updated_ms.unwrap_or_default())),
-        imported_at: imports.map(|it| it.imported_at_ms).max().map(rfc3339),
-        restored_at: known.restored_at_ms.map(rfc3339),
+        published_at: Timestamp(first.map_or(0, |it| it.published_at_ms)),
+        updated_at: Some(Timestamp(updated_ms.unwrap_or_default())),
+        imported_at: imports.map(|it| it.imported_at_ms).max().map(Timestamp),
+        restored_at: known.restored_at_ms.map(Timestamp),
         files: files.collect(),
         downloads: total.all,
         pipeline_downloads: total.by_jobs,
@@ -279,7 +279,7 @@ fn version_to_api(
 pub(super) fn removal_to_api(retirement: &Retirement) -> api::RuleRemoval {
     api::RuleRemoval {
         rule: retirement.rule.clone(),
-        removed_at: rfc3339(retirement.retired_at_ms),
-        restorable_until: rfc3339(retirement.restorable_until_ms),
+        removed_at: Timestamp(retirement.retired_at_ms),
+        restorable_until: Timestamp(retirement.restorable_until_ms),
     }
 }

@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use cratekeeper_api::policy_file::parse_age;
 use cratekeeper_api::{LeftOut, Past, PastAttack, PastProject, PastRule};
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AttackOutcome, Policy, Rejection, Replay, ReplayedAttack, ReplayedVersion, shown,
+    AttackOutcome, Day, Policy, Rejection, Replay, ReplayedAttack, ReplayedVersion, Timestamp,
+    shown,
 };
 use cratekeeper_downloads::{FirstDays, RECORDED_DAYS, milliseconds};
 use cratekeeper_services::app::App;
@@ -17,7 +17,6 @@ use tokio::runtime::Handle;
 
 use super::first_downloads::FirstDownloads;
 use crate::error::ApiError;
-use crate::time::parse_rfc3339;
 
 /// Maximum numbers for each rule: of stopped attacks and of others, of projects, and of the first users of an attack.
 const ATTACKS_MAX: usize = 100;
@@ -30,8 +29,10 @@ pub(super) fn parse_since(text: &str, now_ms: u64) -> Result<u64, Rejection> {
         let sentence = format!("invalid `since` `{}`: expected {expected}", shown(text));
         Rejection::invalid(sentence)
     };
-    let since_ms = parse_rfc3339(text)
-        .or_else(|_| parse_rfc3339(&format!("{text}T00:00:00Z")))
+    let since_ms = text
+        .parse()
+        .or_else(|_| text.parse().map(Day::start))
+        .map(Timestamp::ms)
         .or_else(|_| parse_age(text).map(|age_ms| now_ms.saturating_sub(age_ms)))
         .map_err(|_| invalid("a day such as `2026-06-01`, or an age such as `30d`"))?;
     if now_ms < since_ms {
@@ -62,7 +63,7 @@ pub(super) fn replay(
     let days = first_days(app, &replay, since_ms..period.end, &mut warnings);
     let rules = (0..replay.rules.len()).map(|rule| rule_to_api(&replay, rule, &days));
     Ok(Past {
-        since: rfc3339(since_ms),
+        since: Timestamp(since_ms),
         updates: replay.updates.len(),
         attacks: replay.attacks.len(),
         rules: rules.collect(),
@@ -81,8 +82,7 @@ fn late_beginning(began_ms: Option<u64>, asked_ms: u64) -> Option<String> {
         return Some("no one has downloaded a mirrored version yet".to_owned());
     };
     (asked_ms < began_ms).then(|| {
-        let time = rfc3339(began_ms);
-        let (day, _) = time.split_once('T').unwrap_or_default();
+        let day = Timestamp(began_ms).day();
         format!("the first download from a mirror was on {day}, so the result begins with that day")
     })
 }
@@ -187,11 +187,11 @@ fn attack_to_api(attack: &ReplayedAttack, rule: usize, days: &FirstDays) -> Past
         name: name.to_owned(),
         version: version.version.clone(),
         outcome: outcome.to_owned(),
-        published_at: attack.published_ms.map(rfc3339),
-        first_used_at: rfc3339(version.used_ms),
+        published_at: attack.published_ms.map(Timestamp),
+        first_used_at: Timestamp(version.used_ms),
         first_used_by: projects.into_iter().take(FIRST_USERS_MAX).map(str::to_owned).collect(),
-        known_at: rfc3339(attack.known_ms),
-        allowed_at: allowed_ms.map(rfc3339),
+        known_at: Timestamp(attack.known_ms),
+        allowed_at: allowed_ms.map(Timestamp),
     }
 }
 
@@ -201,8 +201,8 @@ mod tests {
 
     #[test]
     fn the_past_begins_with_a_day_a_time_or_an_age() {
-        let now_ms = parse_rfc3339("2026-12-02T06:00:00Z").unwrap();
-        let since = |text| parse_since(text, now_ms).map(rfc3339);
+        let now_ms = "2026-12-02T06:00:00Z".parse::<Timestamp>().unwrap().ms();
+        let since = |text| parse_since(text, now_ms).map(|ms| Timestamp(ms).to_string());
         assert_eq!(since("2026-12-02").unwrap(), "2026-12-02T00:00:00Z");
         assert_eq!(since("2026-12-01T13:00:00+01:00").unwrap(), "2026-12-01T12:00:00Z");
         assert_eq!(since("30d").unwrap(), "2026-11-02T06:00:00Z");

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use cratekeeper_api::RetentionNotice;
-use cratekeeper_domain::{Feature, RetentionRule, RetentionRules, Storage, VersionSelection};
-use cratekeeper_formats::retention::{date, first_day_unused, overrules};
+use cratekeeper_domain::{Day, Feature, RetentionRule, RetentionRules, Storage, VersionSelection};
+use cratekeeper_formats::retention::{first_day_unused, overrules};
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention::{notice_ends, waiting_days};
 
@@ -107,13 +107,13 @@ fn delays(app: &App, storage: &Storage, rules: &RetentionRules) -> Result<Vec<St
     }
 
     let uses = app.downloads.recording(&app.cluster).with_rules(&app.cluster, rules);
-    let deletion = |marked_on: u32| date(marked_on.saturating_add(waiting_days(app)));
+    let deletion = |marked_on: u32| Day(marked_on.saturating_add(waiting_days(app)));
     let same = storage.rule_sets.last().filter(|set| set.rules == *rules);
     let first_day = notice_ends(same.map_or(app.cluster.time_ms(), |set| set.applied_at_ms));
     let mut sentences = Vec::from_iter((uses.today < first_day).then(|| {
         format!(
             "New and changed rules mark nothing before {}, and delete nothing before {}. A marked release stays readable, and any use cancels its deletion.",
-            date(first_day),
+            Day(first_day),
             deletion(first_day)
         )
     }));
@@ -124,7 +124,7 @@ fn delays(app: &App, storage: &Storage, rules: &RetentionRules) -> Result<Vec<St
     });
     let beginnings = waiting.collect::<Vec<_>>().join(", ");
     if !beginnings.is_empty() {
-        let (since, gap) = (date(uses.known_since), uses.gap);
+        let (since, gap) = (Day(uses.known_since), uses.gap);
         sentences.push(format!("All releases count as used on {since}, because {gap}. So rules can first delete something: {beginnings}."));
     }
     sentences.extend(

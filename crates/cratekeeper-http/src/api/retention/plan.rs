@@ -4,8 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use cratekeeper_api::{self as api, PlannedRemovals, RetentionPlan};
-use cratekeeper_domain::{PackageId, Pattern, RetentionRules};
-use cratekeeper_formats::retention::date;
+use cratekeeper_domain::{Day, PackageId, Pattern, RetentionRules};
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention::{
     self, Fate, Forecast, PackageForecast, PlannedRelease,
@@ -62,7 +61,7 @@ fn removals<'a>(
         package: package.map(ToString::to_string),
         releases: sums.clone().map(|sum| sum.leaving).sum(),
         freed_bytes: sums.clone().map(|sum| sum.freed_bytes).sum(),
-        first_on: sums.filter_map(|sum| sum.first_day).min().map(date),
+        first_on: sums.filter_map(|sum| sum.first_day).min().map(Day),
     }
 }
 
@@ -97,7 +96,7 @@ async fn add_releases(
 
 fn to_api(id: &PackageId, planned: PlannedRelease) -> api::PlannedRelease {
     let (goes_on, rule, stays) = match planned.fate {
-        Fate::Goes { day, rule } => (Some(date(day)), Some(rule), None),
+        Fate::Goes { day, rule } => (Some(Day(day)), Some(rule), None),
         Fate::Stays(reason) => (None, None, Some(reason)),
         Fate::NeededBy(dependent) => {
             let reason = format!("is needed by {} {}", dependent.package, dependent.version);
@@ -108,7 +107,7 @@ fn to_api(id: &PackageId, planned: PlannedRelease) -> api::PlannedRelease {
         package: id.to_string(),
         release: planned.release,
         tags: planned.tags,
-        used_on: date(planned.used_on),
+        used_on: Day(planned.used_on),
         goes_on,
         rule,
         stays,

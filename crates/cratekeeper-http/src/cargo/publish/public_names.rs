@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use cratekeeper_api::exception_command::exception_command;
+use cratekeeper_domain::words::listed;
 use cratekeeper_domain::{Checksum, CrateName, PRIVATE_NAMES, Rejection, UpstreamCrateId};
 use cratekeeper_mirror::Mirror;
 use cratekeeper_services::app::App;
@@ -90,8 +91,7 @@ fn namesakes<'a>(app: &'a App, (name, checksum): &(&'a CrateName, Checksum)) -> 
 
 /// Returns one warning for all of these names.
 fn warn_of_unknown(names: &BTreeSet<&str>) -> Option<String> {
-    let quoted: Vec<_> = names.iter().take(NAMED_MAX).map(|name| format!("`{name}`")).collect();
-    let named = quoted.join(", ");
+    let named = listed(names.iter().take(NAMED_MAX).map(|name| format!("`{name}`")));
     let more = match names.len() {
         0 => return None,
         1 => {
