@@ -130,7 +130,7 @@ async fn examine(
         verdicts = Some(found);
     }
     let (malware_since, own) = (asked.malware_since, asker.clone());
-    let naming = move |app: &App| {
+    let naming = move |app: &App| -> Result<_, RecallError> {
         let mut warnings = advisories::add_downloaded(app, &own, &mut asked)?;
         other_names::add_go_spellings(&app.cluster, &own, &mut asked)?;
         warnings.extend(other_names::about(app, &own, &asked)?);
@@ -140,7 +140,7 @@ async fn examine(
     more_warnings.extend(about_names);
 
     let (mut targets, reader) = (Targets::find(app, complete, &asker).await?, asker.clone());
-    let searching = move |app: &App| {
+    let searching = move |app: &App| -> Result<_, RecallError> {
         let wants_malware = malware_since.is_some();
         let found =
             ListEvidence::find(app, &reader, &mut targets, verdicts.as_ref(), wants_malware)?;

@@ -27,7 +27,7 @@ async fn find(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallErro
     let (nodes, _) = ask_nodes(app).await?;
     let since_day = today().minus(DAYS);
     let mut spots = app
-        .compute(move |app| {
+        .compute(move |app| -> Result<_, RecallError> {
             let mut published: BTreeMap<String, BlindSpot> = BTreeMap::new();
             let (releases, _) =
                 releases_since(app, since_day.start().ms(), &ListEvidence::default())?;
