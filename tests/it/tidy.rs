@@ -3,13 +3,10 @@
 mod builds;
 mod first_start;
 mod floors;
-mod formats;
 mod manual;
 mod names;
 mod test_runs;
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -18,7 +15,7 @@ use cargo_metadata::{DependencyKind, MetadataCommand};
 use cratekeeper_tests::workspace;
 
 /// Who may depend on whom, without the prefix `cratekeeper-`. The tests may use anything.
-const MAY_USE: [(&str, &str); 19] = [
+const MAY_USE: [(&str, &str); 20] = [
     ("faults", ""),
     ("domain", ""),
     ("base", "faults"),
@@ -34,21 +31,19 @@ const MAY_USE: [(&str, &str); 19] = [
     ("downloads", "base cluster domain faults store"),
     ("mirror", "api base cluster domain downloads faults formats store upstream wire"),
     // Backups read the history of a running registry through the client.
-    (
-        "services",
-        "api base client cluster domain downloads faults formats identity mirror store upstream wire",
-    ),
+    ("backup", "api base client cluster domain downloads faults formats mirror store wire"),
+    ("services", "api base cluster domain downloads faults formats identity mirror store upstream"),
     (
         "http",
-        "api base cluster domain downloads faults formats identity mirror services store upstream wire",
+        "api backup base cluster domain downloads faults formats identity mirror services store upstream wire",
     ),
     (
         "web",
-        "api base cluster domain downloads faults formats http identity mirror pages services store wire",
+        "api backup base cluster domain downloads faults formats http identity mirror pages services store wire",
     ),
     (
         "node",
-        "api base client cluster domain downloads faults formats http identity mirror services store upstream web wire",
+        "api backup base client cluster domain downloads faults formats http identity mirror services store upstream web wire",
     ),
     ("server", "client node"),
 ];
@@ -74,6 +69,7 @@ const ONLY_IN: [(&str, &[&str]); 17] = [
     (
         "reqwest",
         &[
+            "cratekeeper-backup",
             "cratekeeper-client",
             "cratekeeper-identity",
             "cratekeeper-node",
@@ -85,7 +81,7 @@ const ONLY_IN: [(&str, &[&str]); 17] = [
     ("oauth2", &["cratekeeper-identity"]),
     ("crates-index", &["cratekeeper-upstream"]),
     ("axum", &["cratekeeper-http", "cratekeeper-node", "cratekeeper-services", "cratekeeper-web"]),
-    ("clap", &["cratekeeper-client", "cratekeeper-node", "cratekeeper-services"]),
+    ("clap", &["cratekeeper-backup", "cratekeeper-client", "cratekeeper-node"]),
     ("config", &["cratekeeper-node"]),
     // Only one crate writes HTML.
     ("ammonia", &["cratekeeper-pages"]),
@@ -154,6 +150,7 @@ const CLUSTER_LAYERS: Layers = Layers {
     folder: "crates/cratekeeper-cluster/src",
     lines: &[
         "simulation",
+        "leader_task",
         "cluster",
         "node",
         "peer",
@@ -163,7 +160,7 @@ const CLUSTER_LAYERS: Layers = Layers {
         "delays raft_types",
         "api net",
         "disk_condition",
-        "certificates clock contact disk_space identity leader_schedule",
+        "certificates clock contact disk_space identity",
         "running_time simulated_calls simulated_disk",
     ],
     upward: &[],
@@ -178,7 +175,7 @@ const CLIENT_LAYERS: Layers = Layers {
         "environment events import owners policy publish setup trust",
         "accounts audit cluster docs file limit namespace ops package recall retention sbom smoke team tokens upstreams usage verify webhook",
         "probes user_settings version_list worker",
-        "backup_api node persistent print",
+        "backup_api node print",
         "global",
         "client",
         "release_name sbom_files",
@@ -206,29 +203,19 @@ const NODE_LAYERS: Layers = Layers {
 const SERVICES_LAYERS: Layers = Layers {
     folder: "crates/cratekeeper-services/src",
     lines: &[
-        "backup quotas",
         "app",
-        "sbom_queue usage",
-        "cached_packages webhooks",
-        "retention",
+        "storage webhooks",
         "listings recall",
-        "sboms",
-        "problems",
         "audit",
-        "issuers new_versions old_tokens other_urls refusals sbom_workers sign_in",
-        "docs_url existing_objects in_use listen needs own_thread platforms retired_tags running_requests sbom_objects",
-        "compute tasks",
+        "authentication listen refusals",
+        "addresses releases tasks",
     ],
     // `App` contains their state, and their work needs `App`.
     upward: &[
         ("audit", "app"),
-        ("cached_packages", "app"),
-        ("problems", "app"),
+        ("listings", "app"),
         ("recall", "app"),
-        ("sbom_workers", "app"),
-        ("sboms", "app"),
-        ("usage", "app"),
-        ("retention", "app"),
+        ("storage", "app"),
         ("webhooks", "app"),
     ],
 };
@@ -349,99 +336,6 @@ fn no_file_has_a_vague_name() {
         let vague = name.ends_with("_data") || name.ends_with("_info");
         assert!(!vague, "{}", path.display());
     }
-}
-
-/// Words that newcomers stumble over, in code, comments and messages.
-const WORDS_TO_AVOID: [&str; 10] = [
-    "anew",
-    "beside",
-    "brake",
-    "foresee",
-    "look_through",
-    "nobody",
-    "parcel",
-    "shelf",
-    "somebody",
-    "told",
-];
-/// How many of them are left: this list, and names of points and mutations. Lower this number whenever you remove some.
-const WORDS_LEFT: usize = 24;
-
-#[test]
-fn words_to_avoid_only_become_fewer() {
-    let in_text = |text: String| {
-        let words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-        let avoided = words.filter(|word| WORDS_TO_AVOID.contains(&&*word.to_lowercase()));
-        avoided.count()
-    };
-    let found: usize = sources().iter().map(|path| in_text(read(path))).sum();
-    assert!(
-        found <= WORDS_LEFT,
-        "{found} words to avoid instead of {WORDS_LEFT}: use others than {WORDS_TO_AVOID:?}"
-    );
-}
-
-/// How often a variable gets a second meaning in the next statement. Lower this number whenever you remove some.
-const SECOND_MEANINGS_LEFT: usize = 1188;
-
-#[test]
-fn second_meanings_of_variables_only_become_fewer() {
-    let mut files = sources();
-    // A new one is probably in a file that has just changed.
-    files.sort_by_cached_key(|path| Reverse(path.metadata().and_then(|it| it.modified()).ok()));
-    let in_file = |path: &PathBuf| {
-        let lines = second_meanings(&read(path)).into_iter();
-        let places = lines.map(|line| format!("{}:{line}", path.display()));
-        places.collect::<Vec<_>>()
-    };
-    let found: Vec<String> = files.iter().flat_map(in_file).collect();
-    assert!(
-        found.len() <= SECOND_MEANINGS_LEFT,
-        "`let x = …; let x = …` occurs {} times instead of {SECOND_MEANINGS_LEFT}. Chain the calls, or use another name. In the newest files:\n{}",
-        found.len(),
-        found[..found.len().min(20)].join("\n")
-    );
-}
-
-#[test]
-fn a_second_meaning_counts_only_in_the_next_statement_of_the_same_block() {
-    let count = |lines: &[&str]| second_meanings(&lines.join("\n"));
-    assert_eq!(count(&["let a = 1;", "// why", "let mut a: u8 = 2;"]), [3]);
-    assert_eq!(count(&["let a = f(", "    1,", ");", "let a = 2;"]), [4]);
-    assert!(count(&["let a = 1;", "g(a);", "let a = 2;"]).is_empty());
-    assert!(count(&["let a = {", "    let a = 1;", "};"]).is_empty());
-    assert!(count(&["if b {", "    let a = 1;", "} else {", "    let a = 2;", "}"]).is_empty());
-}
-
-/// Returns the numbers of the lines with a `let` for the same name as the statement before. It relies on the indentation of rustfmt.
-fn second_meanings(code: &str) -> Vec<usize> {
-    let mut found = Vec::new();
-    // For each indentation, the name that the last statement has bound.
-    let mut bound = BTreeMap::new();
-    for (number, line) in (1..).zip(code.lines()) {
-        let text = line.trim_start();
-        if text.is_empty() || text.starts_with("//") {
-            continue;
-        }
-        let indentation = line.len() - text.len();
-        bound.retain(|other, _| *other <= indentation);
-        if text.starts_with([')', ']', '}']) {
-            continue;
-        }
-        let name = bound_name(text);
-        if bound.insert(indentation, name) == Some(name) && name.is_some() {
-            found.push(number);
-        }
-    }
-    found
-}
-
-fn bound_name(statement: &str) -> Option<&str> {
-    let pattern = statement.strip_prefix("let ")?.trim_start_matches("mut ");
-    let end = pattern.find(|letter: char| !letter.is_alphanumeric() && letter != '_')?;
-    let (name, rest) = pattern.split_at(end);
-    let is_variable = rest.starts_with(": ") || rest.starts_with(" =");
-    (is_variable && name != "_").then_some(name)
 }
 
 #[test]

@@ -15,7 +15,7 @@ const FLOORS: [(&str, &str); 4] = [
     ("events", "event"),
     (
         "values",
-        "audit retention size recall withdrawal page_address search mirror krate package image access name format checksum id_text feature_level timestamp text_file rejection limits",
+        "audit retention size recall withdrawal page_address search mirror krate package image access name format checksum id_text feature_level timestamp text_file rejection limits words macros loopback",
     ),
 ];
 
