@@ -613,8 +613,7 @@ pub(crate) fn outcome_of(response: &Response) -> &'static str {
 
 /// Says when the client may try again, if that is known.
 fn add_retry_after(response: &mut Response, error: Option<&ApiError>) {
-    let known = error.and_then(|error| error.retry_after);
-    let seconds = known.or(match response.status() {
+    let seconds = error.and_then(|error| error.retry_after).or(match response.status() {
         StatusCode::SERVICE_UNAVAILABLE => Some(RETRY_AFTER_SECONDS),
         _ => None,
     });

@@ -25,7 +25,7 @@ use crate::request::downloader::note_locked;
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::releases::resolve;
 use crate::request::lookup::{as_published, catch_up, owners};
-use crate::request::query::parameter;
+use crate::request::query::{flag, parameter};
 use crate::request::read_blocking::read_blocking;
 
 /// Audit a release.
@@ -164,5 +164,5 @@ async fn compare(
 }
 
 fn wants_all(uri: &Uri) -> bool {
-    parameter(uri.query(), "all").is_some_and(|it| it == "true")
+    flag(uri.query(), "all")
 }

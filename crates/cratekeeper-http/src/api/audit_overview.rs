@@ -15,7 +15,7 @@ use super::usage::team_named;
 use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::lookup::catch_up;
-use crate::request::query::parameter;
+use crate::request::query::{flag, parameter};
 
 /// List packages with vulnerable or unchecked releases.
 ///
@@ -51,7 +51,7 @@ pub(crate) async fn get(
     };
     let query = OverviewQuery {
         owners: Vec::from_iter(owner),
-        all: parameter(uri.query(), "all").is_some_and(|it| it == "true"),
+        all: flag(uri.query(), "all"),
         ..OverviewQuery::default()
     };
     let verdicts = Verdicts::fresh(&app, visibility_for(&app, Some(&caller))).await;

@@ -263,8 +263,7 @@ async fn read_package(store: &Store, id: &str) -> Result<Option<ChunkStream>, St
     let Ok(object) = ObjectId::parse(id) else {
         return Ok(None);
     };
-    let found = store.object_bytes(&object).await?;
-    let bytes = found.ok_or(StoreError::Absent(object.into()))?;
+    let bytes = store.object_bytes(&object).await?.ok_or(StoreError::Absent(object.into()))?;
     Ok(Some(store.read_object(&object, 0..bytes, None).await?))
 }
 

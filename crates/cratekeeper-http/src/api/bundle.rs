@@ -85,8 +85,7 @@ impl BundleRequest {
     }
 
     fn required(&self, key: &str) -> Result<String, ApiError> {
-        let value = parameter(self.uri.query(), key).filter(|it| !it.is_empty());
-        value.ok_or_else(|| absent(key))
+        parameter(self.uri.query(), key).filter(|it| !it.is_empty()).ok_or_else(|| absent(key))
     }
 
     fn required_number(&self, key: &str) -> Result<u64, ApiError> {

@@ -149,8 +149,7 @@ async fn recorded(
     path: &MirroredVersionPath,
 ) -> Result<(MirroredTarball, bool), ApiError> {
     let (krate, version) = requested(path)?;
-    let recorded = app.cluster.upstream_file(&krate, None).await?;
-    let file = recorded.ok_or_else(not_recorded)?;
+    let file = app.cluster.upstream_file(&krate, None).await?.ok_or_else(not_recorded)?;
     let found = file.tarballs.get(&version).ok_or_else(not_recorded)?;
     let tarball =
         MirroredTarball { krate, name: file.name.clone(), version, checksum: found.checksum };

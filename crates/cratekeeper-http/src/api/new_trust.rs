@@ -236,10 +236,8 @@ async fn own_packages(
     patterns: &[Pattern],
 ) -> Result<Vec<PackageId>, ApiError> {
     let account = Arc::clone(&caller.account);
-    let found = read_blocking(app, move |app| {
-        let found = app.cluster.packages_of(&account)?;
-        found.ok_or_else(not_prepared)
-    });
+    let found =
+        read_blocking(app, move |app| app.cluster.packages_of(&account)?.ok_or_else(not_prepared));
     let mut packages = found.await?;
     packages.retain(|id| patterns.iter().any(|pattern| pattern.matches(id)));
     let is_named = |id: &PackageId| {

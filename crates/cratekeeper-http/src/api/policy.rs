@@ -21,7 +21,7 @@ use crate::request::caller::visibility_for;
 use crate::request::extractors::PolicyEditor;
 use crate::request::lookup::catch_up;
 use crate::request::lookup::public_packages::seems_public;
-use crate::request::query::parameter;
+use crate::request::query::flag;
 use crate::response::etag;
 
 /// Get the policy for mirrored crates.
@@ -42,7 +42,7 @@ pub(crate) async fn show(
     _editor: PolicyEditor,
     uri: Uri,
 ) -> Result<impl IntoResponse, ApiError> {
-    let keeps_denials = parameter(uri.query(), "keeps_denials").is_some_and(|it| it == "true")
+    let keeps_denials = flag(uri.query(), "keeps_denials")
         && Feature::MANY_DENIALS.level <= app.cluster.feature_level()?;
     let policy = app.cluster.policy()?;
     let etag = format!("\"{}\"", policy.changed);

@@ -161,8 +161,7 @@ fn selector(app: &App, text: &str) -> Result<MirroredSelector, String> {
 }
 
 fn format_of(app: &App, mirrored: &MirroredSelector) -> Option<Format> {
-    let mirror = app.mirrors.public_named(mirrored.upstream());
-    mirror.map(|it| it.upstream.format())
+    app.mirrors.public_named(mirrored.upstream()).map(|it| it.upstream.format())
 }
 
 fn denial(app: &App, mirrored: &MirroredSelector, reason: Option<&str>) -> Result<Rule, ApiError> {

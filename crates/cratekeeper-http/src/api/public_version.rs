@@ -121,8 +121,7 @@ pub(super) async fn spelling(
         return Ok(used.to_owned());
     }
     let versions = mirror.documents.stored_versions(id).await?;
-    let listed = verdicts.known_version(versions.as_deref(), typed);
-    Ok(listed.unwrap_or(typed).to_owned())
+    Ok(verdicts.known_version(versions.as_deref(), typed).unwrap_or(typed).to_owned())
 }
 
 fn not_recorded() -> ApiError {

@@ -56,8 +56,7 @@ pub(crate) async fn list(
         ));
     }
 
-    let listing = list_for(&app, caller.as_ref(), upstream.as_deref(), limit);
-    Ok(Json(listing.await?))
+    Ok(Json(list_for(&app, caller.as_ref(), upstream.as_deref(), limit).await?))
 }
 
 /// Returns the refusals as a client that may read the registry can see them.
@@ -68,7 +67,7 @@ pub async fn list_for(
     limit: usize,
 ) -> Result<RefusalList, ApiError> {
     let mut known = app.refusals.all(app.cluster.time_ms()).await;
-    (known.entries).retain(|it| upstream.is_none_or(|name| it.key.upstream == name));
+    known.entries.retain(|it| upstream.is_none_or(|name| it.key.upstream == name));
 
     let caller = caller.cloned();
     read_blocking(app, move |app| {
@@ -120,8 +119,7 @@ fn is_served(app: &App, caller: Option<&Caller>, key: &RefusalKey) -> Result<boo
         return Ok(mirrored_as(app, &visibility, id.package())?.is_some());
     }
 
-    let mirror = app.mirrors.get(&key.upstream);
-    let Some(krate) = mirror.and_then(|it| it.krate(&key.name)) else {
+    let Some(krate) = app.mirrors.get(&key.upstream).and_then(|it| it.krate(&key.name)) else {
         return Ok(false);
     };
     Ok(visibility.shows_all_crates()

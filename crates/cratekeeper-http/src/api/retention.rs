@@ -45,11 +45,11 @@ pub(crate) async fn show(
         // Only a forecast finds unreadable dependencies, or that they are repaired.
         retention::forecast(&app).await;
     }
-    let obstacles = retention::obstacles(&app).await?;
-    let delays = obstacles.into_iter().map(|obstacle| match obstacle.until {
-        Some(day) => format!("{} This ends on {}.", obstacle.reason, Day(day)),
-        None => obstacle.reason,
-    });
+    let delays =
+        retention::obstacles(&app).await?.into_iter().map(|obstacle| match obstacle.until {
+            Some(day) => format!("{} This ends on {}.", obstacle.reason, Day(day)),
+            None => obstacle.reason,
+        });
 
     Ok(Json(Retention {
         rules: storage.rules().into(),

@@ -14,7 +14,7 @@ use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::owners;
-use crate::request::query::parameter;
+use crate::request::query::flag;
 use crate::request::read_blocking::read_blocking;
 
 /// Get the names for the settings of clients.
@@ -34,7 +34,7 @@ pub(crate) async fn show(
     KnownReader(caller): KnownReader,
     RawQuery(query): RawQuery,
 ) -> Result<Json<SetupNames>, ApiError> {
-    let may_ask = parameter(query.as_deref(), "check").is_some_and(|it| it == "true");
+    let may_ask = flag(query.as_deref(), "check");
     let word = |format: Format| format.word().to_owned();
     Ok(Json(SetupNames {
         registry: app.settings.registry_name.clone(),
@@ -84,7 +84,7 @@ async fn namespaces(app: &Arc<App>, caller: Option<&Caller>) -> Result<Vec<Strin
     let claimed = claims().filter(|it| it.owner != NameOwner::Public);
     // The private names of the policy belong to the company, unless a claim has the same pattern.
     let private =
-        (policy.private_names.iter()).filter(|name| claims().all(|it| it.pattern != **name));
+        policy.private_names.iter().filter(|name| claims().all(|it| it.pattern != **name));
     let all = claimed.map(|it| &it.pattern).chain(private);
     let mut patterns = Vec::from_iter(all.filter(|it| !it.is_for_crates()).cloned());
 

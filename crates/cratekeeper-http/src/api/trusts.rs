@@ -83,8 +83,7 @@ pub async fn list(
                     id.in_words()
                 )));
             }
-            let trusts = access.pipelines_of(&id, &owners);
-            trusts.map(show).collect()
+            access.pipelines_of(&id, &owners).map(show).collect()
         }
         None => {
             let sees_all = caller.require(Scope::Admin, None).is_ok();

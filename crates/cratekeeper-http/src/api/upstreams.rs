@@ -193,8 +193,7 @@ pub async fn version(
             let line = &recorded.line;
             answer.refused_parts = refused_parts(&app.cluster, &policy, &krate, line, now_ms)?;
         }
-        let all_uses = app.cluster.uses(&krate)?.into_iter();
-        let uses = all_uses.filter(|first| first.version == version);
+        let uses = app.cluster.uses(&krate)?.into_iter().filter(|first| first.version == version);
         answer.first_uses = uses.map(|first| first_use_to_api(&first, sees_logins)).collect();
         Ok(Json(answer))
     })
@@ -305,8 +304,7 @@ pub(super) fn requested(
 /// Returns the ID of a crate. The case of its name does not matter.
 pub fn mirrored_crate(upstream: &str, name: &str) -> Result<UpstreamCrateId, ApiError> {
     let upstream = UpstreamName::parse(upstream).map_err(|_| not_recorded())?;
-    let krate = UpstreamCrateId::new(upstream, &name.to_ascii_lowercase());
-    krate.map_err(|_| not_recorded())
+    UpstreamCrateId::new(upstream, &name.to_ascii_lowercase()).map_err(|_| not_recorded())
 }
 
 pub(crate) fn not_recorded() -> ApiError {

@@ -71,8 +71,7 @@ pub fn team_named(app: &App, name: String) -> Result<String, ApiError> {
 }
 
 pub fn format_named(word: &str) -> Result<Format, Rejection> {
-    let known = Format::ALL.into_iter().find(|it| it.word() == word);
-    known.ok_or_else(|| {
+    Format::ALL.into_iter().find(|it| it.word() == word).ok_or_else(|| {
         let (word, words) = (shown(word), Format::ALL.map(Format::word).join(", "));
         let sentence = format!("invalid format `{word}`: expected one of {words}");
         Rejection::invalid(sentence)

@@ -74,8 +74,10 @@ fn user_to_api((who, usage): (&Downloader, &Usage)) -> VersionUser {
 
 /// Leaves out the days before the first record.
 fn gaps_to_api(coverage: &Coverage) -> Vec<RecordGap> {
-    let gaps = coverage.gaps.iter();
-    gaps.filter(|(day, _)| coverage.since.is_some_and(|since| since.date() <= *day))
+    coverage
+        .gaps
+        .iter()
+        .filter(|(day, _)| coverage.since.is_some_and(|since| since.date() <= *day))
         .map(|(day, lack)| {
             let (lacks, node) = match *lack {
                 Lack::Record => ("record", None),

@@ -128,8 +128,7 @@ async fn krate_json(
     name: String,
 ) -> Result<Json<api::Crate>, ApiError> {
     let visibility = visibility_for(&app, caller);
-    let found = read_blocking(&app, move |app| read_krate(app, &visibility, &name));
-    Ok(Json(found.await?))
+    Ok(Json(read_blocking(&app, move |app| read_krate(app, &visibility, &name)).await?))
 }
 
 fn read_krate(app: &App, visibility: &Visibility, name: &str) -> Result<api::Crate, ApiError> {
@@ -217,8 +216,7 @@ pub fn highest(
     versions: &[VersionSummary],
     counts: fn(&VersionSummary) -> bool,
 ) -> Option<&VersionSummary> {
-    let versions = versions.iter().filter(|version| counts(version));
-    versions.max_by_key(|version| version.version.rank())
+    versions.iter().filter(|version| counts(version)).max_by_key(|version| version.version.rank())
 }
 
 fn is_usable(version: &VersionSummary) -> bool {
@@ -235,8 +233,7 @@ pub(crate) fn numbered(
 /// Returns the number of a version that exists.
 pub(crate) fn number_of(krate: &CrateSummary, version: &Version) -> usize {
     let mut versions = numbered(&krate.versions);
-    let found = versions.find(|(_, other)| other.version == *version);
-    found.map_or(0, |(number, _)| number)
+    versions.find(|(_, other)| other.version == *version).map_or(0, |(number, _)| number)
 }
 
 fn list_version(

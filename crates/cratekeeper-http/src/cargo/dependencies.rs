@@ -77,8 +77,7 @@ fn dependents(
     skip: usize,
     limit: usize,
 ) -> Result<ReverseDependencies, ApiError> {
-    let all = app.cluster.dependents(krate, None, visibility)?;
-    let mut all = all.ok_or_else(not_prepared)?;
+    let mut all = app.cluster.dependents(krate, None, visibility)?.ok_or_else(not_prepared)?;
     all.sort_by_cached_key(|dependent| dependent.name.canonical());
     let mut found = ReverseDependencies {
         dependencies: Vec::new(),

@@ -133,8 +133,7 @@ async fn find(
     let visibility = request.reader()?;
     // If the package is still older, the client's ETag is from another history.
     let package = served(&request.app, &visibility, id, &[])?.ok_or_else(|| no_package(id))?;
-    let document = current(request, id, package.position, kind, render).await?;
-    document.ok_or_else(|| {
+    current(request, id, package.position, kind, render).await?.ok_or_else(|| {
         let what = id.in_words();
         ApiError::missing(format!("{what} has nothing at this address"))
     })

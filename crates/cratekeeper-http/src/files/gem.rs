@@ -139,8 +139,7 @@ async fn render(request: &PackageRequest, wanted: &IndexFile) -> Result<Document
         }
         IndexFile::Versions => (gem::index::LIST_HEAD.to_owned() + &lines(request).await?).into(),
         IndexFile::Info(id) => {
-            let info = rendered(request, id, "info", |gem| Some(gem::index::info(gem)));
-            info.await?.bytes
+            rendered(request, id, "info", |gem| Some(gem::index::info(gem))).await?.bytes
         }
     };
     Ok(with_checksum(bytes))
@@ -178,8 +177,7 @@ async fn info_text(request: &PackageRequest, name: &str) -> Result<String, ApiEr
         {
             return Ok::<Bytes, ApiError>(info);
         }
-        let info = rendered(request, &id, "info", |gem| Some(gem::index::info(gem)));
-        Ok(info.await?.bytes)
+        Ok(rendered(request, &id, "info", |gem| Some(gem::index::info(gem))).await?.bytes)
     };
     match reading.await {
         Err(error) if error.is_missing() => Ok(String::new()),

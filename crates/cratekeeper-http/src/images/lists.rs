@@ -108,8 +108,7 @@ pub(super) async fn referrers(
     let (app, image) = (&request.app, &request.image);
     let query = request.head.uri.query();
     let wanted = parameter(query, "artifactType");
-    let last = parameter(query, "last").map(|last| ContentDigest::parse(&last));
-    let last = last.transpose()?;
+    let last = parameter(query, "last").map(|last| ContentDigest::parse(&last)).transpose()?;
     let package = find_in(app, &reader.visibility, image, |cluster| cluster.package(&image.id()));
     let (referrers, more) = if package.await?.is_some() {
         describe(&request, &subject, wanted.as_deref(), last).await?

@@ -133,8 +133,7 @@ pub(super) async fn as_blob(
 ) -> Result<Option<Response>, ApiError> {
     let ImageRequest { app, image, .. } = request;
     let find = |cluster: &Cluster| cluster.image_manifest(image, digest);
-    let found = find_in(app, visibility, image, find).await?;
-    Ok(found.map(|known| {
+    Ok(find_in(app, visibility, image, find).await?.map(|known| {
         let mut response = Response::new(Body::empty());
         let headers = response.headers_mut();
         headers.insert(CONTENT_LENGTH, HeaderValue::from(known.manifest.bytes));
@@ -307,8 +306,7 @@ async fn named_by(
                 continue;
             };
             let index = &index.digest;
-            let tag = cluster.image_tags_of(&image, index, 1)?.pop();
-            let tag = tag.map_or_else(
+            let tag = cluster.image_tags_of(&image, index, 1)?.pop().map_or_else(
                 || "which has no tag".to_owned(),
                 |(tag, _)| format!("which has the tag `{tag}`"),
             );

@@ -146,13 +146,11 @@ async fn find(
     reader: &Reader,
     name: &str,
 ) -> Result<Option<PublicId>, ApiError> {
-    let found = find_public(&request.app, &reader.visibility, Format::Image, name).await?;
-    Ok(found.map(|(_, id)| id))
+    Ok(find_public(&request.app, &reader.visibility, Format::Image, name).await?.map(|(_, id)| id))
 }
 
 fn upstream_of<'a>(app: &'a App, image: &ImageName) -> Option<&'a Arc<PublicMirror>> {
-    let mirror = app.mirrors.public_named(image.group()?);
-    mirror.filter(|it| it.upstream.format() == Format::Image)
+    app.mirrors.public_named(image.group()?).filter(|it| it.upstream.format() == Format::Image)
 }
 
 /// Rejects a change below the name of an upstream. One own image there would replace all its public ones.

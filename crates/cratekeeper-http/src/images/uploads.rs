@@ -291,8 +291,7 @@ impl Part {
         let headers = &request.head.headers;
         let range = headers.get(CONTENT_RANGE).filter(|_| !body.is_end_stream());
         let range = range.map(|range| {
-            let range = range.to_str().ok().and_then(range::sent);
-            range.ok_or_else(|| {
+            range.to_str().ok().and_then(range::sent).ok_or_else(|| {
                 ApiError::invalid("invalid `Content-Range`: expected the first and the last byte, such as `0-1023`")
             })
         });
@@ -346,6 +345,5 @@ fn stored(image: &ImageName, digest: &ContentDigest) -> Result<Response, ApiErro
 }
 
 fn parse_digest(text: &str) -> Result<ContentDigest, ApiError> {
-    let digest = ContentDigest::parse(text);
-    digest.map_err(|error| ApiError::from(error).or_codes("DIGEST_INVALID", ""))
+    ContentDigest::parse(text).map_err(|error| ApiError::from(error).or_codes("DIGEST_INVALID", ""))
 }

@@ -179,8 +179,7 @@ pub async fn tarball(
         None => newer_file(app, mirror, caller, &krate, &version).await?,
     };
     let file = with_license(app, mirror, &krate, &version, file).await?;
-    let found = file.tarballs.get(&version);
-    let found = found.ok_or_else(|| {
+    let found = file.tarballs.get(&version).ok_or_else(|| {
         let wanted = format!("{} {version}", file.name);
         if mirror.is_offline() {
             MirrorFailure::offline(FailureKind::Missing, &wanted, krate.upstream())
@@ -226,8 +225,7 @@ async fn with_license(
     version: &Version,
     file: Arc<UpstreamFile>,
 ) -> Result<Arc<UpstreamFile>, ApiError> {
-    let needed = file.tarballs.get(version);
-    let needed = needed.filter(|tarball| tarball.rules().needs_license);
+    let needed = file.tarballs.get(version).filter(|tarball| tarball.rules().needs_license);
     let Some(checksum) = needed.map(|tarball| tarball.checksum) else {
         return Ok(file);
     };

@@ -85,8 +85,7 @@ pub(crate) async fn file(
     };
     let file = read_blocking(&app, move |app| {
         let is_free = |version: &Version| {
-            let tarball = current.tarballs.get(version);
-            tarball.is_some_and(|it| it.rules().verdict == Verdict::Free)
+            current.tarballs.get(version).is_some_and(|it| it.rules().verdict == Verdict::Free)
         };
         let recorded = app.cluster.upstream_crate(&krate)?;
         Ok(recorded.map_or_else(Vec::new, |it| it.file_at(time_ms, is_free)))

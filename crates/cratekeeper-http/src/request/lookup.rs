@@ -81,8 +81,7 @@ pub fn owners(
     visibility: &Visibility,
     id: &PackageId,
 ) -> Result<Option<BTreeSet<Owner>>, ReadError> {
-    let package = visible_parts(app, visibility, id, &[])?;
-    Ok(package.map(|it| it.ownership.owners.clone()))
+    Ok(visible_parts(app, visibility, id, &[])?.map(|it| it.ownership.owners.clone()))
 }
 
 /// Returns the ID of a package that the client can see, in the spelling with which it was published. Only names of crates have several.
@@ -120,8 +119,7 @@ pub async fn packages(
     visibility: Visibility,
 ) -> Result<Vec<PackageId>, ApiError> {
     read_blocking(app, move |app| {
-        let found = app.cluster.packages(format, &visibility)?;
-        found.ok_or_else(not_prepared)
+        app.cluster.packages(format, &visibility)?.ok_or_else(not_prepared)
     })
     .await
 }

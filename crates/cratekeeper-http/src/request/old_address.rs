@@ -125,8 +125,7 @@ pub(super) fn accepted_hash(app: &App, request: &Request) -> Option<TokenHash> {
     request.extensions().get::<OldRequest>()?;
     let credential = request.headers().get(AUTHORIZATION)?;
     let client = request.extensions().get::<ClientAddress>();
-    let tokens = app.authentication.old_tokens.as_ref()?;
-    tokens.accepted(credential, client.map(|it| it.network()))
+    app.authentication.old_tokens.as_ref()?.accepted(credential, client.map(|it| it.network()))
 }
 
 fn count(address: &OldAddress, token: &'static str) {

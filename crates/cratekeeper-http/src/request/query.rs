@@ -20,6 +20,11 @@ pub fn parameter(query: Option<&str>, key: &str) -> Option<String> {
     parameters(query, key).last()
 }
 
+/// Returns whether the last value of `key` is `true`.
+pub fn flag(query: Option<&str>, key: &str) -> bool {
+    parameter(query, key).is_some_and(|it| it == "true")
+}
+
 /// Returns all values of `key`, decoded.
 pub fn parameters(query: Option<&str>, key: &str) -> impl Iterator<Item = String> {
     form_urlencoded::parse(query.unwrap_or_default().as_bytes())
@@ -61,6 +66,13 @@ mod tests {
         assert_eq!(parameter(query, "per_page").as_deref(), Some(""));
         assert_eq!(parameter(query, "page"), None);
         assert_eq!(parameter(None, "q"), None);
+    }
+
+    #[test]
+    fn only_true_sets_a_flag() {
+        assert!(flag(Some("all=true"), "all"));
+        assert!(!flag(Some("all=1"), "all"));
+        assert!(!flag(None, "all"));
     }
 
     #[test]

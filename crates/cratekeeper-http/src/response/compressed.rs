@@ -97,8 +97,7 @@ impl Preferences {
 fn quality(parameters: &str) -> f32 {
     let pairs = parameters.split(';').filter_map(|pair| pair.split_once('='));
     let mut qualities = pairs.filter(|(key, _)| key.trim().eq_ignore_ascii_case("q"));
-    let quality = qualities.next().and_then(|(_, value)| value.trim().parse().ok());
-    quality.unwrap_or(1.0)
+    qualities.next().and_then(|(_, value)| value.trim().parse().ok()).unwrap_or(1.0)
 }
 
 /// A compressed file.

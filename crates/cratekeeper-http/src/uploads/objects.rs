@@ -165,8 +165,7 @@ pub(super) fn known_file(
     Ok(match command {
         Command::Crate(CrateCommand::StoreDocs { krate, version, .. }) => {
             let docs = app.cluster.docs(&krate.canonical(), version)?;
-            let pages = docs.map(|docs| docs.pages);
-            pages.filter(|it| it.checksum == checksum).map(Into::into)
+            docs.map(|docs| docs.pages).filter(|it| it.checksum == checksum).map(Into::into)
         }
         Command::Sbom(SbomCommand {
             package,
@@ -197,8 +196,7 @@ pub(super) fn known_file(
 }
 
 async fn write(app: &App, object: ObjectId, file: &SpooledFile) -> Result<(), ApiError> {
-    let writing = file.write_as(object, &app.store, &app.settings.spool_dir);
-    writing.await.map_err(|error| match error {
+    file.write_as(object, &app.store, &app.settings.spool_dir).await.map_err(|error| match error {
         NotWritten::Disk(error) => no_disk_access(error),
         NotWritten::Store(error) => error.into(),
     })

@@ -32,8 +32,7 @@ pub(crate) fn one_line(text: &str) -> String {
         .split(|c: char| c.is_whitespace() || c.is_control())
         .filter(|word| !word.is_empty())
         .collect();
-    let line = words.join(" ");
-    line.chars().take(DESCRIPTION_CHARS_MAX).collect()
+    words.join(" ").chars().take(DESCRIPTION_CHARS_MAX).collect()
 }
 
 pub(crate) fn in_mib(bytes: u64) -> u32 {

@@ -142,8 +142,7 @@ mod tests {
         let all = space.take(&alice, UPLOADS_MIB_MAX + 1).await;
         let all = all.expect("the whole directory is free");
         let bob = login("bob");
-        let refused = space.take(&bob, 1).await.map(drop);
-        let refused = refused.expect_err("there is no more");
+        let refused = space.take(&bob, 1).await.map(drop).expect_err("there is no more");
         assert_eq!(refused.kind(), ErrorKind::Unavailable);
         let asked = Instant::now();
         let (waited, ()) = tokio::join!(space.take(&bob, 1), async {

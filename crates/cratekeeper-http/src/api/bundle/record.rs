@@ -128,8 +128,8 @@ pub(crate) async fn get(
 ) -> Result<Response, ApiError> {
     let (app, mirror, name) = (&request.app, &request.mirror, request.required("name")?);
     if name == ADVISORIES {
-        let list = app.mirrors.osv.export(mirror.upstream.format());
-        let found = list.ok_or_else(|| unknown(&name))?;
+        let found =
+            app.mirrors.osv.export(mirror.upstream.format()).ok_or_else(|| unknown(&name))?;
         return Ok(binary(Bytes::from_owner(found)));
     }
     if let Some(key) = changing_key(mirror, &name) {

@@ -44,8 +44,7 @@ fn lacks_namespace(package: &PackageId, access: &Access, policy: &Policy) -> boo
 fn guessed(lacking: &[PackageId]) -> Vec<MissingNamespace> {
     let mut namespaces: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for package in lacking {
-        let others = namespaces.entry(Namespace::guessed_for(package));
-        others.or_default().push(package.to_string());
+        namespaces.entry(Namespace::guessed_for(package)).or_default().push(package.to_string());
     }
     let missing = |(namespace, packages)| MissingNamespace { namespace, packages };
     namespaces.into_iter().map(missing).collect()

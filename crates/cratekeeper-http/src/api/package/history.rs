@@ -52,8 +52,7 @@ pub async fn list(
 ) -> Result<Json<PackageHistory>, ApiError> {
     let id = PackageParameter::read(&uri)?;
     let (limit, before) = (limit(uri.query())?, number(uri.query(), "before")?);
-    let tag_text = parameter(uri.query(), "tag");
-    let tag = tag_text.map(|tag| Tag::parse(&tag)).transpose()?;
+    let tag = parameter(uri.query(), "tag").map(|tag| Tag::parse(&tag)).transpose()?;
     if tag.is_some() && id.format() == Format::Crate {
         return Err(ApiError::invalid(format!(
             "crates have no tags; leave out the tag, or write `image:{id}` for an image"

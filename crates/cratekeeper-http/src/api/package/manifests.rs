@@ -16,7 +16,7 @@ use crate::limits::{
     IMAGE_PARTS_READ_MAX, MANIFEST_REFERRERS_MAX, MANIFEST_TAGS_MAX, MANIFESTS_READ_MAX,
 };
 use crate::request::lookup::removed::manifest_removal;
-use crate::request::query::{limit, parameter};
+use crate::request::query::{flag, limit, parameter};
 
 #[derive(IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -49,7 +49,7 @@ impl ManifestQuery {
             reference: reference.transpose()?,
             after: after.map(|it| ContentDigest::parse(&it)).transpose()?,
             limit: limit(query)?,
-            wants_removed: parameter(query, "removed").is_some_and(|it| it == "true"),
+            wants_removed: flag(query, "removed"),
         })
     }
 }

@@ -20,7 +20,7 @@ use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::{as_published, package};
-use crate::request::query::{ListQuery, parameter};
+use crate::request::query::{ListQuery, flag, parameter};
 use crate::request::read_blocking::read_blocking;
 
 /// Get a package.
@@ -44,8 +44,8 @@ pub(crate) async fn show(
 ) -> Result<Json<api::Package>, ApiError> {
     let wanted = PackageParameter::read(&uri)?;
     let visibility = visibility_for(&app, caller.as_ref());
-    let wants_deletions = parameter(uri.query(), "deletions").is_some_and(|it| it == "true")
-        && parameter(uri.query(), "after").is_none();
+    let wants_deletions =
+        flag(uri.query(), "deletions") && parameter(uri.query(), "after").is_none();
     let planned = wants_deletions.then(|| wanted.clone());
 
     let reading = read_blocking(&app, move |app| {

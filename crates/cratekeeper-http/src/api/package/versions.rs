@@ -235,8 +235,7 @@ pub fn newest_version(
 
 /// Returns the file that says when and by whom a version was published.
 pub fn first_file(version: &PackageVersion) -> Option<&PublishedFile> {
-    let files = version.files.values();
-    files.min_by_key(|file| (file.published_at_ms, file.sequence))
+    version.files.values().min_by_key(|file| (file.published_at_ms, file.sequence))
 }
 
 fn version_to_api(
@@ -251,8 +250,7 @@ fn version_to_api(
     for count in days.into_iter().flat_map(|days| days.values()) {
         total.add(*count);
     }
-    let all = known.files.values();
-    let uploaded = all.filter(|it| !is_completion(&it.file.name));
+    let uploaded = known.files.values().filter(|it| !is_completion(&it.file.name));
     let files = uploaded
         .map(|it| api::PackageFile::new(&it.file, it.imported.as_ref().map(|it| &it.origin)));
     let imports = known.files.values().filter_map(|it| it.imported.as_deref());

@@ -78,8 +78,7 @@ async fn store(
     let publishing = publish(request, received, None, move |content, _| {
         upload::upload(&package, &version, &name, by_gradle, content)
     });
-    let published = publishing.await;
-    published.or_else(|error| explain_repetition(error, is_signature))
+    publishing.await.or_else(|error| explain_repetition(error, is_signature))
 }
 
 /// Receives the list of versions that a client sends after a deployment. If the version has no main file, only this list says that it is complete.

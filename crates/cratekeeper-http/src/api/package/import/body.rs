@@ -53,8 +53,7 @@ impl<'a> ImportBody<'a> {
             return Err(too_large(file_bytes_max));
         }
         let bytes_max = file_bytes_max.max(IMPORT_BYTES_MAX);
-        let sizes = files.iter().map(|file| file.bytes);
-        let bytes = sizes.fold(0, u64::saturating_add);
+        let bytes = files.iter().map(|file| file.bytes).fold(0, u64::saturating_add);
         if IMPORT_FILES_MAX < files.len() || bytes_max < bytes {
             return Err(too_much(format!(
                 "one request can contain at most {IMPORT_FILES_MAX} files and {bytes_max} bytes; send the other files of the version in further requests"

@@ -153,8 +153,7 @@ async fn similar(
     }
     let spelling = id.one_spelling();
     let all = packages(app, id.format(), visibility_for(app, Some(caller))).await?;
-    let found = all.iter().find(|other| other.one_spelling() == spelling);
-    Ok(found.map(ToString::to_string))
+    Ok(all.iter().find(|other| other.one_spelling() == spelling).map(ToString::to_string))
 }
 
 pub(super) fn undecided() -> ApiError {
