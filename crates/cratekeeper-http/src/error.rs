@@ -280,6 +280,13 @@ impl ApiError {
         ApiError { cache: Some("pending"), ..ApiError::unavailable(sentence) }
     }
 
+    /// This node still builds its rows of scheduled deletions, so an empty list could be wrong.
+    pub(crate) fn marks_unknown() -> ApiError {
+        ApiError::unavailable(
+            "this node is still reading which versions are marked for deletion; try again in a moment",
+        )
+    }
+
     /// The tarballs of an upstream need as much space as they may.
     pub(crate) fn mirror_full(upstream: &UpstreamName) -> ApiError {
         ApiError::new(

@@ -97,8 +97,10 @@ async fn deletions(
     app: &Arc<App>,
     id: &PackageId,
 ) -> Result<Vec<api::ScheduledDeletion>, ApiError> {
-    let marks = (scheduled_deletions(app, id).await)
-        .map_err(|error| ApiError::disturbed("cannot read the marked versions", error))?;
+    let marks = scheduled_deletions(app, id)
+        .await
+        .map_err(|error| ApiError::disturbed("cannot read the marked versions", error))?
+        .ok_or_else(ApiError::marks_unknown)?;
     let to_api =
         |(release, (day, rule))| api::ScheduledDeletion { release, rule, delete_on: Day(day) };
     Ok(marks.into_iter().map(to_api).collect())

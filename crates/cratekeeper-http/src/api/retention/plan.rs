@@ -83,7 +83,7 @@ async fn add_releases(
     plan.has_other_releases = ids.len() > LIST_ITEMS_MAX;
     for id in ids.iter().take(LIST_ITEMS_MAX) {
         let planning = retention::plan(app, id, Some(Arc::clone(forecast)));
-        let releases = planning.await.map_err(failed)?;
+        let releases = planning.await.map_err(failed)?.ok_or_else(ApiError::marks_unknown)?;
         plan.releases.extend(releases.into_iter().map(|it| to_api(id, it)));
         if plan.releases.len() > PLANNED_RELEASES_MAX {
             plan.releases.truncate(PLANNED_RELEASES_MAX);
