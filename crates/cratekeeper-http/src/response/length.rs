@@ -11,6 +11,9 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::error::ApiError;
 
+/// Number of bytes between two checks of the free space. Each check needs a blocking thread.
+const SPACE_CHECK_BYTES: usize = 1 << 20;
+
 /// Receives a body of unknown length into a temporary file first. If time or disk space runs out, it is sent without a length. The listener
 /// then reports a failure by resetting the connection.
 pub(super) async fn with_length(
@@ -32,11 +35,14 @@ pub(super) async fn with_length(
     let mut spool = Spool::new(&app.settings.spool_dir);
     // Uploads and fetches need the space more.
     let kept_bytes = app.settings.disk_reserve_bytes.saturating_mul(4);
+    let mut unchecked_bytes = SPACE_CHECK_BYTES;
     while Instant::now() < deadline
-        && spool.has_free(kept_bytes).await
-        && let Ok(Some(piece)) = timeout_at(deadline, rest.next()).await
+        && (unchecked_bytes < SPACE_CHECK_BYTES || spool.has_free(kept_bytes).await)
+        && let Ok(next) = timeout_at(deadline, rest.try_next()).await
+        && let Some(piece) = next.map_err(incomplete)?
     {
-        spool.write_shared(piece.map_err(incomplete)?).await.map_err(incomplete)?;
+        unchecked_bytes = unchecked_bytes % SPACE_CHECK_BYTES + piece.len();
+        spool.write_shared(piece).await.map_err(incomplete)?;
     }
 
     let file = spool.finish().await.map_err(incomplete)?;
