@@ -79,7 +79,7 @@ pub use downloads::{
 pub use errors::{ErrorDetail, Errors};
 pub use events::{
     Actor, AnyEvent, AnyEventList, CrateEvent, CrateHistory, DocsArchive, Event, EventContent,
-    EventList, FetchedFile, Job, PackageFile, RuleSummary,
+    EventList, FetchedFile, Job, PackageFile, RuleSummary, ToApi,
 };
 pub use imports::{FileOrigin, ImportedFile, NameImport, VersionImport, VersionImported};
 pub use index::{IndexConfig, MirrorConfig};

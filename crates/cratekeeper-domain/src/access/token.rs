@@ -26,10 +26,7 @@ const DIGITS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnop
 
 impl TokenText {
     /// The beginning of every token.
-    pub /// Begins a token that a job has exchanged. The identity token follows, so nodes need to store nothing.
-pub const EXCHANGED_PREFIX: &str = "ck_job_";
-
-const PREFIX: &str = PREFIX;
+    pub const PREFIX: &str = PREFIX;
 
     pub fn from_random(bytes: [u8; 32]) -> TokenText {
         let mut text = String::from(PREFIX);

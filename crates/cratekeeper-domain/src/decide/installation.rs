@@ -12,15 +12,19 @@ use crate::state::{Account, AdmittedNode, Installation, View};
 
 pub(super) fn decide(
     command: &InstallationCommand,
-context: Context<'_>) -> Decision<(StreamId, Event)> {
-let Context { , .. } = context;
+    context: Context<'_>,
+) -> Decision<(StreamId, Event)> {
     match command {
-InstallationCommand::Found(_) | InstallationCommand::RaiseFeatureLevel { .. } => { context.only_cluster_can("found a cluster and raise the feature level")?; }
+        InstallationCommand::Found(_) | InstallationCommand::RaiseFeatureLevel { .. } => {
+            context.only_cluster_can("found a cluster and raise the feature level")?;
+        }
         // The cluster itself also admits nodes that ask to join, and removes those whose volume was replaced.
-InstallationCommand::AdmitNode { .. } | InstallationCommand::RemoveNode { .. } if context.is_cluster() => {}
-_ => context.caller()?.may_administer()?,
-}
+        InstallationCommand::AdmitNode { .. } | InstallationCommand::RemoveNode { .. }
+            if context.is_cluster() => {}
+        _ => context.caller()?.may_administer()?,
+    }
 
+    let view = context.view;
     match command {
         InstallationCommand::Found(found) => match view.installation() {
             None => Ok(first_events(found)),
@@ -37,7 +41,7 @@ _ => context.caller()?.may_administer()?,
         },
         InstallationCommand::AdmitNode { incarnation } => {
             let installation = founded(view)?;
-            if actor.login.is_some() && installation.nodes.is_empty() {
+            if !context.is_cluster() && installation.nodes.is_empty() {
                 return conflict("the cluster is still being founded; try again in a moment");
             }
             admit(incarnation, installation)

@@ -86,11 +86,11 @@ pub fn render_specification(
 ) -> Option<Vec<u8>> {
     let found = inventory.offered(standings).find(|it| it.version == version)?;
     let facts = serde_json::to_vec(&Line::parse(&found.text)?.facts()).ok()?;
-    let time = Timestamp(found.time_ms().unwrap_or(0)).whole_seconds().to_string();
+    let day = Timestamp(found.time_ms().unwrap_or(0)).day().to_string();
     let described = super::specification(&PublishedGem {
         name,
         version,
-        day: time.split('T').next().unwrap_or_default(),
+        day: &day,
         summary: "",
         facts: &facts,
     });
