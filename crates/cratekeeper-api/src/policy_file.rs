@@ -75,8 +75,7 @@ fn conditions_to_api(rule: &Rule) -> Conditions {
 }
 
 pub fn parse_private_names(policy: &api::Policy) -> Result<Vec<Pattern>, Rejection> {
-    let names = policy.private_names.iter();
-    names.map(|name| Pattern::parse(name)).collect()
+    policy.private_names.iter().map(|name| Pattern::parse(name)).collect()
 }
 
 pub fn parse_rules(policy: &api::Policy) -> Result<Vec<Rule>, Rejection> {

@@ -113,8 +113,7 @@ impl Editor {
     }
 
     fn find(&self, key: &[impl AsRef<str>]) -> Option<&Json> {
-        let mut parts = key.iter();
-        parts.try_fold(&self.content, |section, part| section.get(part.as_ref()))
+        key.iter().try_fold(&self.content, |section, part| section.get(part.as_ref()))
     }
 
     fn change(

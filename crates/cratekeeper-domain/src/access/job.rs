@@ -24,10 +24,8 @@ impl Job {
     }
 
     pub(crate) fn of(trust: &TrustId, claims: &Claims) -> Job {
-        let first = |names: &[&str]| {
-            let mut found = names.iter().filter_map(|name| claims.get(*name));
-            found.next().cloned()
-        };
+        let first =
+            |names: &[&str]| names.iter().filter_map(|name| claims.get(*name)).next().cloned();
         Job {
             trust: trust.clone(),
             source: Job::source_in(claims).map(str::to_owned),

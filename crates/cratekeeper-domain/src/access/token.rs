@@ -130,8 +130,7 @@ impl Scope {
 
     /// Returns whether these scopes change nothing.
     pub fn only_read(scopes: &[Scope]) -> bool {
-        let mut scopes = scopes.iter();
-        scopes.all(|scope| matches!(scope, Scope::Read | Scope::ReadMatching))
+        scopes.iter().all(|scope| matches!(scope, Scope::Read | Scope::ReadMatching))
     }
 
     pub const ALL: [Scope; 10] = [
@@ -175,8 +174,7 @@ impl Scope {
     pub fn parse_all<'a>(
         texts: impl IntoIterator<Item = &'a str>,
     ) -> Result<Vec<Scope>, Rejection> {
-        let scopes = texts.into_iter().map(Scope::parse);
-        let scopes: Vec<Scope> = scopes.collect::<Result<_, _>>()?;
+        let scopes: Vec<Scope> = texts.into_iter().map(Scope::parse).collect::<Result<_, _>>()?;
         Scope::must_be_given(&scopes)?;
         Ok(scopes)
     }

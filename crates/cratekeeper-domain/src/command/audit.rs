@@ -41,8 +41,7 @@ impl SbomCommand {
     /// Returns the parts of a file package that the decision reads.
     pub fn needs(&self) -> Vec<PackagePart<'_>> {
         let is_version = |_: &&str| self.package.image().is_none();
-        let versions = self.allowed().filter(is_version);
-        versions.map(PackagePart::Mark).collect()
+        self.allowed().filter(is_version).map(PackagePart::Mark).collect()
     }
 
     /// Returns what the decision reads of an image.
@@ -53,8 +52,7 @@ impl SbomCommand {
 
     /// Returns the releases whose lists the decision reads.
     pub fn allowed(&self) -> impl Iterator<Item = &str> {
-        let releases = self.releases.iter().map(String::as_str);
-        releases.take(RELEASES_PER_COMMAND_MAX)
+        self.releases.iter().map(String::as_str).take(RELEASES_PER_COMMAND_MAX)
     }
 }
 

@@ -119,8 +119,7 @@ impl Command {
 }
 
 fn accounts(owners: &[Owner]) -> impl Iterator<Item = StreamId> {
-    let logins = owners.iter().filter_map(Owner::login);
-    logins.cloned().map(StreamId::Account)
+    owners.iter().filter_map(Owner::login).cloned().map(StreamId::Account)
 }
 
 impl PackageCommand {

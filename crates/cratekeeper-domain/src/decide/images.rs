@@ -270,8 +270,7 @@ fn remove_manifest(digest: &ContentDigest, view: &View) -> Result<Vec<ImageEvent
             "the manifest {digest} belongs to an image for several platforms; remove that first"
         ));
     }
-    let tags = image.tags.iter();
-    let tags = tags.filter(|(_, known)| known.digest == *digest && !known.removed);
+    let tags = image.tags.iter().filter(|(_, known)| known.digest == *digest && !known.removed);
     let mut events: Vec<ImageEvent> =
         tags.map(|(tag, _)| ImageEvent::TagRemoved { tag: tag.clone(), digest: *digest }).collect();
     if events.len() > TAGS_PER_REMOVAL_MAX {

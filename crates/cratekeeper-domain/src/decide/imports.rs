@@ -210,8 +210,7 @@ impl<'a> Target<'a> {
         let Some(same) = same_file(self.id.format(), &self.equal, file) else {
             return Ok(true);
         };
-        let mut versions = self.equal.iter();
-        let published = versions.find_map(|(_, known)| known.files.get(&same.name));
+        let published = self.equal.iter().find_map(|(_, known)| known.files.get(&same.name));
         let imported = published.filter(|it| it.imported.is_some());
         if same.name != file.name {
             if imported.is_some() || same.checksum == file.checksum {

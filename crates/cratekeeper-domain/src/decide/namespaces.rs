@@ -76,8 +76,7 @@ pub(super) fn release(
         .map(|it| AccessEvent::NamespaceReleased { pattern: it.pattern })
         .collect();
     let is_private = |pattern: &&Pattern| {
-        let mut private = view.private_names().iter();
-        private.any(|it| it.one_spelling() == pattern.one_spelling())
+        view.private_names().iter().any(|it| it.one_spelling() == pattern.one_spelling())
     };
     if released.is_empty()
         && let Some(pattern) = patterns.iter().find(is_private)

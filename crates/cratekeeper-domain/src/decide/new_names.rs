@@ -297,8 +297,7 @@ fn usable_names(format: Format, caller: &Caller<'_>, view: &View) -> String {
         }
         NameOwner::Public => false,
     };
-    let claims = caller.access.namespaces.values();
-    let claimed = claims.filter(|it| is_usable(&it.owner));
+    let claimed = caller.access.namespaces.values().filter(|it| is_usable(&it.owner));
     let patterns = claimed.map(|it| &it.pattern).chain(view.private_names());
     let prefixes: BTreeSet<&str> = patterns
         .filter(|pattern| pattern.format() == format)

@@ -211,8 +211,7 @@ fn remove(
         let left = known.iter().filter(|it| !owners.contains(it));
         must_include_a_person(&left.cloned().collect(), package, caller)?;
     }
-    let removed = owners.iter().map(|&owner| OwnershipEvent::OwnerRemoved { owner: owner.clone() });
-    Ok(removed.collect())
+    Ok(owners.iter().map(|&owner| OwnershipEvent::OwnerRemoved { owner: owner.clone() }).collect())
 }
 
 /// Rejects remaining owners that include no person. Only administrators could change them again.
@@ -277,8 +276,7 @@ mod tests {
     }
 
     fn owners(texts: &[&str]) -> Vec<Owner> {
-        let parsed = texts.iter().map(|text| Owner::parse(text).unwrap());
-        parsed.collect()
+        texts.iter().map(|text| Owner::parse(text).unwrap()).collect()
     }
 
     fn add(texts: &[&str]) -> Command {

@@ -270,8 +270,7 @@ fn new_files(
         ));
     }
     // Old builds of a snapshot make room for new ones, but only when the next build begins.
-    let known = version.files.values();
-    let known = known.filter(|file| file.build == upload.build).count();
+    let known = version.files.values().filter(|file| file.build == upload.build).count();
     if !new.is_empty() {
         check_file_count(id, &upload.version, known + new.len())?;
     }
@@ -520,12 +519,8 @@ fn tag_set(
 
 /// Returns the tag whose version was published first.
 fn oldest_tag(package: &Package) -> Option<&str> {
-    let published = |version: &String| {
-        let known = package.versions.get(version);
-        known.map(PackageVersion::order)
-    };
-    let tags = package.dist_tags.iter();
-    let oldest = tags.min_by_key(|(_, version)| published(version));
+    let published = |version: &String| package.versions.get(version).map(PackageVersion::order);
+    let oldest = package.dist_tags.iter().min_by_key(|(_, version)| published(version));
     oldest.map(|(tag, _)| tag.as_str())
 }
 

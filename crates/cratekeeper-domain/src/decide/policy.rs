@@ -88,8 +88,7 @@ fn change_denials(set: &[Rule], removed: &[String], policy: &Policy) -> Decision
     let is_overriding = |it: &&Rule| matches!(&it.overrides[..], [name] if names.contains(name));
     let exceptions = policy.rules.values().filter(is_overriding);
     let ended = names.iter().filter(|name| !set.contains_key(**name));
-    let removed = exceptions.map(|it| it.name.clone());
-    let all_removed = removed.chain(ended.map(|name| (*name).clone()));
+    let all_removed = exceptions.map(|it| it.name.clone()).chain(ended.map(|name| (*name).clone()));
     let mut events = Vec::from_iter(all_removed.map(|name| PolicyEvent::RuleRemoved { name }));
 
     for rule in set.values().copied() {
@@ -108,8 +107,7 @@ fn record_advisories(
 ) -> Decision<PolicyEvent> {
     let changed = changed.iter().filter(|advisory| recorded.get(&advisory.id) != Some(*advisory));
     let changed: Vec<Advisory> = changed.cloned().collect();
-    let gone = gone.iter().filter(|id| recorded.contains_key(*id));
-    let gone: Vec<String> = gone.cloned().collect();
+    let gone: Vec<String> = gone.iter().filter(|id| recorded.contains_key(*id)).cloned().collect();
     if recorded.len() + changed.len() > ADVISORIES_MAX + gone.len() {
         return invalid(format!("too many advisories: maximum {ADVISORIES_MAX}"));
     }

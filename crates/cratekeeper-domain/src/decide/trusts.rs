@@ -136,8 +136,7 @@ fn must_control_account(
     let known = trusts_of(login, caller.access);
     let are_own = |known: &[&TrustedJobs]| known.iter().all(|it| it.by.as_ref() == Some(own));
     let problem = if account.is_none() {
-        let mut named_after_jobs = of_source.iter().chain(&of_jobs);
-        if named_after_jobs.any(|it| it == login) {
+        if of_source.iter().chain(&of_jobs).any(|it| it == login) {
             return Ok(());
         }
         "does not exist, and only administrators can create it for these jobs"
@@ -183,8 +182,7 @@ fn must_leave_jobs_of_others(
     caller: &Caller<'_>,
 ) -> Result<(), Rejection> {
     let own = Some(&caller.account.login);
-    let trusts = caller.access.trusts.values();
-    let mut of_others = trusts.filter(|it| it.by.as_ref() != own);
+    let mut of_others = caller.access.trusts.values().filter(|it| it.by.as_ref() != own);
     let Some(known) = of_others.find(|it| it.trust.names_one_source() && it.trust.overlaps(trust))
     else {
         return Ok(());
@@ -241,8 +239,7 @@ mod tests {
     const ISSUER: &str = "https://gitlab.example.com";
 
     fn claims(claims: &[(&str, &str)]) -> Claims {
-        let claims = claims.iter();
-        claims.map(|&(name, value)| (name.to_owned(), value.to_owned())).collect()
+        claims.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect()
     }
 
     fn trust(id: u8, expected: &[(&str, &str)]) -> TrustedPipeline {

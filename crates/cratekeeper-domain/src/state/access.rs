@@ -152,8 +152,7 @@ impl Access {
 
     /// Returns the teams of an account, in order.
     pub fn teams_of(&self, account: &Account) -> impl Iterator<Item = &TeamName> {
-        let teams = self.teams.iter();
-        teams.filter_map(|(name, team)| team.has(account).then_some(name))
+        self.teams.iter().filter_map(|(name, team)| team.has(account).then_some(name))
     }
 
     /// Returns whether the account, or a team that it belongs to, is in the list.
@@ -167,8 +166,7 @@ impl Access {
     /// Returns whether jobs act as the account, and not only because its owner lets them. The account of a pipeline remains one after the
     /// pipeline was removed. `issuers` are those in the configuration: URL → name.
     pub fn is_pipeline(&self, login: &Login, issuers: &BTreeMap<String, String>) -> bool {
-        let mut trusts = self.trusts.values();
-        trusts.any(|it| it.trust.login == *login && it.by.as_ref() != Some(login))
+        self.trusts.values().any(|it| it.trust.login == *login && it.by.as_ref() != Some(login))
             || (self.former_trusts.contains_key(login) && login.is_for_pipelines(issuers))
     }
 
@@ -187,8 +185,7 @@ impl Access {
                 }
             })
         };
-        let trusts = self.trusts.values();
-        trusts.filter(move |TrustedJobs { trust, .. }| {
+        self.trusts.values().filter(move |TrustedJobs { trust, .. }| {
             let is_admin = trust.scopes.contains(&Scope::Admin);
             is_owner(&trust.login) && reaches(&trust.crates, is_admin, id)
         })
@@ -211,8 +208,7 @@ impl Access {
 
     /// Returns the groups of the sign-in provider that a team names.
     pub fn named_groups(&self) -> BTreeSet<&str> {
-        let teams = self.teams.values();
-        teams.flat_map(|team| &team.groups).map(String::as_str).collect()
+        self.teams.values().flat_map(|team| &team.groups).map(String::as_str).collect()
     }
 
     /// Returns the most precise limit that applies to a package.
@@ -277,10 +273,7 @@ impl Access {
                 "jobs that GitHub starts for the event `{event}` cannot use this registry, because they may run the code of strangers; use another event"
             ));
         }
-        let of_issuer = || {
-            let trusts = self.trusts.values();
-            trusts.filter(|trusted| trusted.trust.issuer == issuer)
-        };
+        let of_issuer = || self.trusts.values().filter(|trusted| trusted.trust.issuer == issuer);
         let mut matching: Vec<&TrustedJobs> =
             of_issuer().filter(|trusted| trusted.trust.mismatch(claims).is_none()).collect();
         // Release 0.2.0 distinguished case. A pipeline that never applied there must not replace the one that did.

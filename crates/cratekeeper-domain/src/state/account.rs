@@ -156,8 +156,7 @@ impl Account {
 
     /// Returns the invitations that can still be accepted.
     pub fn open_invitations(&self, now_ms: u64) -> impl Iterator<Item = &Token> {
-        let tokens = self.tokens.values();
-        tokens.filter(move |token| {
+        self.tokens.values().filter(move |token| {
             let is_over = token.revoked || token.expires_at_ms.is_some_and(|end| end <= now_ms);
             token.is_invitation() && !is_over
         })

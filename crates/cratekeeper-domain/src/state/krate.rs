@@ -44,8 +44,7 @@ impl Krate {
 
     /// Returns the versions that no administrator has removed.
     pub(crate) fn available(&self) -> impl Iterator<Item = &PublishedVersion> {
-        let versions = self.versions.values();
-        versions.filter(|version| version.removal.is_none())
+        self.versions.values().filter(|version| version.removal.is_none())
     }
 
     /// Applies the next event of the stream. `krate` is `None` before the first one.

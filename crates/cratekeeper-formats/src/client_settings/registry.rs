@@ -70,8 +70,7 @@ impl Registry {
     }
 
     pub fn upstreams(&self, format: Format) -> impl Iterator<Item = &SetupUpstream> {
-        let all = self.names.upstreams.iter();
-        all.filter(move |it| it.format == format.word())
+        self.names.upstreams.iter().filter(move |it| it.format == format.word())
     }
 
     /// Returns the patterns of private names without their format, such as `@acme/*`. Those that a settings file could misread are left out,

@@ -64,8 +64,7 @@ pub(super) fn release(version: &str, facts: Facts, checksum: &str, time_ms: u64)
 
 fn facts_of(gem: &PackageListing<'_>, file: &PublishedFile) -> Facts {
     let facts = gem.facts.get(&file.sequence);
-    let facts = facts.and_then(|facts| serde_json::from_slice(facts).ok());
-    facts.unwrap_or_default()
+    facts.and_then(|facts| serde_json::from_slice(facts).ok()).unwrap_or_default()
 }
 
 /// Returns the line of a gem in the list of all gems, or nothing if it has no version. The checksum tells clients whether they know
@@ -86,8 +85,7 @@ pub fn checksum(file: &[u8]) -> String {
 
 /// Returns the versions that clients can choose, in the order of their publication.
 fn usable<'a>(gem: &PackageListing<'a>) -> impl Iterator<Item = (&'a str, &'a PublishedFile)> {
-    let versions = gem.package.versions.iter();
-    let usable = versions.filter(|(_, known)| known.mark == Mark::Usable);
+    let usable = gem.package.versions.iter().filter(|(_, known)| known.mark == Mark::Usable);
     let files = usable.filter_map(|(version, known)| {
         let file = known.files.values().next()?;
         Some((version.as_str(), file))

@@ -17,8 +17,7 @@ const COMMIT_CHARS_MIN: usize = 7;
 pub fn list(package: &Package, retracted: &Retractions) -> Vec<u8> {
     let mut versions = usable(package, retracted);
     versions.retain(|(version, _)| !is_pseudo(version));
-    let lines = versions.iter().map(|(_, text)| format!("{text}\n"));
-    lines.collect::<String>().into_bytes()
+    versions.iter().map(|(_, text)| format!("{text}\n")).collect::<String>().into_bytes()
 }
 
 /// Returns the version that clients choose if [`list`] has none that fits: the highest release, or else the highest of all others.

@@ -64,8 +64,7 @@ pub fn module_zip(
 }
 
 fn contents<R: ReaderAt>(archive: &Zip<R>) -> Result<Contents<'_>, Rejection> {
-    let files = archive.files.iter();
-    let files = files.map(|(path, file)| (path, file.is_link));
+    let files = archive.files.iter().map(|(path, file)| (path, file.is_link));
     let mut contents = Contents { files: files.collect(), go_mods: BTreeMap::new() };
     for (path, is_link) in &contents.files {
         if let Some(folder) = folder_of_go_mod(path).filter(|_| !is_link) {

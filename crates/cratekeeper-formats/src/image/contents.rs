@@ -164,8 +164,7 @@ fn contents(manifest: Manifest, configuration: Configuration) -> ImageContents {
         ("Kubernetes", configuration.kube_version.unwrap_or_default()),
         ("Dependencies", charts(configuration.dependencies)),
     ];
-    let variables = running.env.unwrap_or_default().into_iter();
-    let environment = variables.map(|variable| {
+    let environment = running.env.unwrap_or_default().into_iter().map(|variable| {
         let (name, value) = variable.split_once('=').unwrap_or((&variable, ""));
         (name.to_owned(), value.to_owned())
     });
@@ -239,8 +238,7 @@ fn short(command: &str) -> String {
     let mut prefixes = COMMAND_PREFIXES.iter();
     let found = prefixes.find_map(|prefix| command.strip_prefix(prefix));
     let command = found.unwrap_or(command).trim();
-    let end = command.strip_suffix(COMMAND_ENDING);
-    end.unwrap_or(command).trim().to_owned()
+    command.strip_suffix(COMMAND_ENDING).unwrap_or(command).trim().to_owned()
 }
 
 #[cfg(test)]

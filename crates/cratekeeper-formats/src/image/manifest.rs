@@ -33,8 +33,7 @@ pub fn parse(content_type: Option<&str>, bytes: &[u8]) -> Result<ParsedManifest,
     if bytes.len() > IMAGE_MANIFEST_BYTES_MAX {
         return Err(too_large());
     }
-    let sent = content_type.map(without_parameters);
-    let sent = sent.filter(|text| !text.is_empty());
+    let sent = content_type.map(without_parameters).filter(|text| !text.is_empty());
     if sent.is_some_and(|text| text.starts_with(SCHEMA_1)) {
         return invalid(NO_SCHEMA_1);
     }

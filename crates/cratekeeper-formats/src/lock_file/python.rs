@@ -41,8 +41,7 @@ pub(super) fn toml_lock(text: &str) -> Result<LockFile, Rejection> {
             let mut pin = Pin::new(Format::Pypi, name, version);
             let url = archive.and_then(|it| text_in(it, "url"));
             pin.set_origin(Origin::File, url.unwrap_or_default());
-            let hashed = files(package).chain(archive);
-            hashed.for_each(|it| add_hashes(&mut pin, it));
+            files(package).chain(archive).for_each(|it| add_hashes(&mut pin, it));
             file.pins.extend(Some(pin).filter(has_url));
         } else if LOCAL.iter().any(is) {
             let place = source.unwrap_or(package);
@@ -71,8 +70,7 @@ fn text_in<'a>(table: &'a Value, key: &str) -> Option<&'a str> {
 
 fn files(package: &Value) -> impl Iterator<Item = &Value> {
     let lists = ["wheels", "files"].map(|key| package.get(key).and_then(Value::as_array));
-    let all = lists.into_iter().flatten().flatten();
-    all.chain(package.get("sdist"))
+    lists.into_iter().flatten().flatten().chain(package.get("sdist"))
 }
 
 fn name_of(file: &Value) -> Option<String> {

@@ -62,8 +62,7 @@ impl Repository {
     /// Splits a path without `/maven/`, such as `releases/com/acme/kit/maven-metadata.xml`.
     pub fn split(path: &str) -> (Repository, &str) {
         let own = [("releases/", Repository::Releases), ("snapshots/", Repository::Snapshots)];
-        let mut own = own.into_iter();
-        let found = own.find_map(|(start, it)| Some((it, path.strip_prefix(start)?)));
+        let found = own.into_iter().find_map(|(start, it)| Some((it, path.strip_prefix(start)?)));
         found.unwrap_or((Repository::All, path))
     }
 

@@ -159,8 +159,7 @@ impl Pom {
         let text = self.resolved(text);
         let words: Vec<&str> = text.split_whitespace().collect();
         let line = words.join(" ");
-        let line = line.chars().filter(|c| !c.is_control());
-        line.take(DESCRIPTION_CHARS_MAX).collect()
+        line.chars().filter(|c| !c.is_control()).take(DESCRIPTION_CHARS_MAX).collect()
     }
 
     fn about(&self) -> About {
@@ -200,8 +199,7 @@ impl Pom {
 
     pub(super) fn property(&self, name: &str) -> Option<&str> {
         let prefixes = ["project.", "pom."].iter();
-        let mut elements = prefixes.filter_map(|prefix| name.strip_prefix(prefix));
-        match elements.next() {
+        match prefixes.filter_map(|prefix| name.strip_prefix(prefix)).next() {
             Some(element) => self.text(element),
             None => self.text(&format!("properties.{name}")),
         }

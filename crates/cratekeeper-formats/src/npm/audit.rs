@@ -77,8 +77,7 @@ impl Audit {
                 audit.add_children(root, None, 0, has_projects)?;
             }
         }
-        let mut lists = audit.packages.values();
-        if lists.any(|versions| versions.len() > AUDIT_PACKAGE_VERSIONS_MAX) {
+        if audit.packages.values().any(|versions| versions.len() > AUDIT_PACKAGE_VERSIONS_MAX) {
             return too_large(&format!("{AUDIT_PACKAGE_VERSIONS_MAX} versions of a package"));
         }
         Ok(audit)

@@ -133,8 +133,7 @@ pub fn render(
         }
     });
     let published = published(package.package);
-    let modified = published.values().max().copied();
-    let modified = modified.unwrap_or(package.package.created_at_ms);
+    let modified = published.values().max().copied().unwrap_or(package.package.created_at_ms);
     if kind == Kind::Abbreviated {
         document.text("modified", &time(modified));
         return document.finish();
@@ -164,8 +163,7 @@ pub fn render(
 
 /// Returns when each version was published. Yanked ones are included, because pnpm looks up the age of all versions in a lock file.
 fn published(package: &Package) -> BTreeMap<&str, u64> {
-    let versions = package.versions.iter();
-    let kept = versions.filter(|(_, known)| known.mark != Mark::Removed);
+    let kept = package.versions.iter().filter(|(_, known)| known.mark != Mark::Removed);
     let published = kept.filter_map(|(version, known)| {
         let file = known.files.values().next()?;
         Some((version.as_str(), file.published_at_ms))

@@ -82,8 +82,7 @@ impl Request {
 impl Change {
     fn new(document: Document) -> Result<Change, Rejection> {
         let versions = document.versions.map(|versions| {
-            let versions = versions.into_iter();
-            versions.map(|(version, manifest)| Ok((version, warning(&manifest)?)))
+            versions.into_iter().map(|(version, manifest)| Ok((version, warning(&manifest)?)))
         });
         let owners = document.maintainers.into_iter().flatten();
         Ok(Change {
@@ -178,8 +177,7 @@ pub fn yank_all(package: &Package) -> Vec<VersionMark> {
 
 /// The versions that documents for clients contain.
 fn usable(package: &Package) -> impl Iterator<Item = (&str, &PackageVersion)> {
-    let versions = package.versions.iter();
-    let usable = versions.filter(|(_, known)| known.mark == Mark::Usable);
+    let usable = package.versions.iter().filter(|(_, known)| known.mark == Mark::Usable);
     usable.map(|(version, known)| (version.as_str(), known))
 }
 

@@ -49,8 +49,7 @@ pub fn project_json(listed: &PackageListing<'_>, links: Links) -> Vec<u8> {
 type Versions<'a> = [(Option<PythonVersion>, &'a str, &'a PackageVersion)];
 
 fn project<'a>(listed: &PackageListing<'a>, links: Links) -> Page<'a> {
-    let versions = listed.package.versions.iter();
-    let versions = versions.filter(|(_, known)| known.mark != Mark::Removed);
+    let versions = listed.package.versions.iter().filter(|(_, known)| known.mark != Mark::Removed);
     let mut versions: Vec<_> = versions
         .map(|(text, known)| (PythonVersion::parse(text).ok(), text.as_str(), known))
         .collect();
@@ -59,8 +58,7 @@ fn project<'a>(listed: &PackageListing<'a>, links: Links) -> Page<'a> {
     let replaced = replaced(&versions);
     let files = versions.iter().flat_map(|(_, _, version)| {
         let files = version.files.values();
-        let files = files.filter(|file| !file.file.name.ends_with(METADATA_ENDING));
-        files.map(|file| {
+        files.filter(|file| !file.file.name.ends_with(METADATA_ENDING)).map(|file| {
             let first = replaced.get(&*file.file.name).copied();
             describe(listed, version, file, first, &folder)
         })
@@ -81,8 +79,7 @@ fn replaced<'a>(versions: &Versions<'a>) -> BTreeMap<&'a str, &'a str> {
     let mut replaced = BTreeMap::new();
     let usable = versions.iter().filter(|(.., it)| it.mark == Mark::Usable);
     let files = usable.flat_map(|(parsed, _, version)| {
-        let files = version.files.values();
-        let files = files.filter(|file| file.imported.is_none());
+        let files = version.files.values().filter(|file| file.imported.is_none());
         files.map(move |file| (parsed, file.sequence, &*file.file.name))
     });
     let mut files: Vec<_> = files.collect();

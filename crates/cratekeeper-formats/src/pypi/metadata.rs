@@ -46,8 +46,7 @@ pub(super) fn optional(text: &str, name: &str) -> String {
     let value = header(text, name).unwrap_or_default();
     // Old versions of setuptools write this for an empty field.
     let is_known = value != "UNKNOWN";
-    let chars = value.chars().filter(|_| is_known);
-    chars.take(DESCRIPTION_CHARS_MAX).collect()
+    value.chars().filter(|_| is_known).take(DESCRIPTION_CHARS_MAX).collect()
 }
 
 /// Returns the values of all header fields with this name.

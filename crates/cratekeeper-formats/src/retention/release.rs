@@ -46,8 +46,7 @@ impl ReleaseFacts {
 
     /// Returns when it last got a file or a tag.
     pub(super) fn changed_at_ms(&self) -> u64 {
-        let times = self.tags.iter().map(|tag| tag.set_at_ms);
-        times.fold(self.published_at_ms, u64::max)
+        self.tags.iter().map(|tag| tag.set_at_ms).fold(self.published_at_ms, u64::max)
     }
 
     /// Returns the last day on which it was published, tagged, downloaded, imported or restored.

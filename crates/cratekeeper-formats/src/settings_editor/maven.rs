@@ -116,8 +116,7 @@ fn parse(text: &str) -> Result<Element<'_>, Rejection> {
         };
 
         let misplaced = || invalid_line(line_at(text, tag.start), "XML");
-        let last = open.pop().filter(|_| open.len() < DEPTH_MAX);
-        let mut element = last.ok_or_else(misplaced)?;
+        let mut element = open.pop().filter(|_| open.len() < DEPTH_MAX).ok_or_else(misplaced)?;
         element.span.end = tag.end;
         match end {
             ElementEnd::Open => {

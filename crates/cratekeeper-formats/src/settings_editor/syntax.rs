@@ -130,8 +130,7 @@ impl Syntax {
             None => Ok(Vec::new()),
             Some(Json::String(text)) => {
                 let items = text.split(|letter: char| letter == ',' || letter.is_whitespace());
-                let filled = items.filter(|item| !item.is_empty());
-                Ok(filled.map(str::to_owned).collect())
+                Ok(items.filter(|item| !item.is_empty()).map(str::to_owned).collect())
             }
             Some(other) => Vec::deserialize(other)
                 .map_err(|_| Rejection::invalid("one of its lists does not consist of texts")),

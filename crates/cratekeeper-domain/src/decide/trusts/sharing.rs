@@ -28,8 +28,7 @@ pub(super) fn crates_shared_by(
     }
     let account = Owner::Account(trust.login.clone());
     let is_new = |ownership: &Ownership| !ownership.owners.contains(&account);
-    let named = named.into_iter();
-    let named = named.filter(|it| own_crate(it, trust, caller, view).is_ok_and(is_new));
+    let named = named.into_iter().filter(|it| own_crate(it, trust, caller, view).is_ok_and(is_new));
     named.chain(added).collect()
 }
 

@@ -296,8 +296,7 @@ impl Affected {
     }
 
     fn is_pro(&self) -> bool {
-        let package = self.package.as_ref();
-        package.is_some_and(|it| it.ecosystem.starts_with("Ubuntu:Pro:"))
+        self.package.as_ref().is_some_and(|it| it.ecosystem.starts_with("Ubuntu:Pro:"))
     }
 
     /// A version is affected if it is in a range or in the list. Ranges of commits say nothing about versions.
@@ -351,8 +350,7 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 }
 
 fn valid_ids<'a>(texts: impl Iterator<Item = &'a str>) -> Vec<String> {
-    let ids = texts.filter(|text| is_id(text));
-    ids.take(OSV_IDS_MAX).map(str::to_owned).collect()
+    texts.filter(|text| is_id(text)).take(OSV_IDS_MAX).map(str::to_owned).collect()
 }
 
 pub(crate) fn seconds(time: &str) -> Option<u64> {

@@ -100,8 +100,7 @@ fn released_with<'a>(
     need: &Need,
     part: &'a UpstreamCrate,
 ) -> Option<&'a UpstreamVersion> {
-    let mut versions = part.versions.values();
-    let named = versions.find(|it| need.names(&it.line.version))?;
+    let named = part.versions.values().find(|it| need.names(&it.line.version))?;
     let (one, other) = whole.published_ms.zip(named.published_ms)?;
     (one.abs_diff(other) <= RELEASE_LASTS_MS).then_some(named)
 }
@@ -118,8 +117,7 @@ fn is_project(
     let is_old = |it: &&UpstreamVersion| it.published_ms.is_some() && it.published_ms <= until_ms;
     let mut older = whole.versions.values().rev().filter(is_old);
     older.any(|older| {
-        let needs = older.line.needs().into_iter();
-        let mut same = needs.filter(|other| other.name == need.name);
+        let mut same = older.line.needs().into_iter().filter(|other| other.name == need.name);
         same.any(|need| released_with(older, &need, part).is_some())
     })
 }

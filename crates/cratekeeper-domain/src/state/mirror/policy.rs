@@ -201,8 +201,7 @@ impl Policy {
 
     /// Returns the next time at which a rule ends. Until then, the verdict on a version that is old enough can only change with an event.
     pub fn next_end_ms(&self, now_ms: u64) -> Option<u64> {
-        let ends = self.rules.values().filter_map(|rule| rule.until_ms);
-        ends.filter(|end| now_ms < *end).min()
+        self.rules.values().filter_map(|rule| rule.until_ms).filter(|end| now_ms < *end).min()
     }
 
     /// Returns whether a crate must never be requested from its upstream. `is_published` is true if this registry has its own crate with
@@ -221,8 +220,7 @@ impl Policy {
     }
 
     fn released(&self, krate: &UpstreamCrateId, now_ms: u64) -> impl Iterator<Item = &Pattern> {
-        let rules = self.rules.values();
-        rules.filter_map(move |rule| rule.released(krate, now_ms))
+        self.rules.values().filter_map(move |rule| rule.released(krate, now_ms))
     }
 }
 

@@ -117,8 +117,7 @@ impl Manifest {
 
     /// Returns the digests of all that it names.
     pub(super) fn parts(&self) -> impl Iterator<Item = &str> {
-        let parts = self.manifests.iter().chain(self.blobs.keys());
-        parts.map(String::as_str)
+        self.manifests.iter().chain(self.blobs.keys()).map(String::as_str)
     }
 
     /// A record can come from a bundle, and its texts become headers and paths.
