@@ -19,7 +19,7 @@ pub use cratekeeper_wire::backup::HistoryHead;
 use futures::future::BoxFuture;
 use tokio::sync::OnceCell;
 
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{TASK_PANICKED, with_causes};
 
 pub use usage::{ByteHistory, MirrorUsage, MirroredTarball, PackageUsage, StoreUsage};
 
@@ -320,6 +320,12 @@ pub enum ReadError {
     /// The node has not joined a cluster, or is not yet caught up.
     #[error("this node is not ready")]
     NotReady,
+}
+
+impl From<tokio::task::JoinError> for ReadError {
+    fn from(error: tokio::task::JoinError) -> ReadError {
+        ReadError::Storage(format!("{TASK_PANICKED}: {error}").into())
+    }
 }
 
 /// One crate's index file, ready to send.

@@ -40,13 +40,12 @@ impl Fetches {
 pub async fn has_license(cluster: &Cluster, tarball: &MirroredTarball) -> Result<bool, ReadError> {
     let (cluster, tarball) = (cluster.clone(), tarball.clone());
     // The fold of a large crate takes a moment.
-    let reading = spawn_blocking(move || {
+    spawn_blocking(move || {
         let recorded = cluster.upstream_crate(&tarball.krate)?.unwrap_or_default();
         let known = recorded.versions.get(&tarball.version);
         Ok(known.is_some_and(|known| {
             known.line.checksum == tarball.checksum && known.license.is_some()
         }))
-    });
-    let read = reading.await;
-    read.unwrap_or_else(|error| Err(ReadError::Storage(Box::new(error))))
+    })
+    .await?
 }

@@ -135,8 +135,8 @@ impl Spool {
 
 impl SpoolFile {
     async fn create(directory: PathBuf) -> io::Result<SpoolFile> {
-        let creating = on_thread(move || NamedTempFile::with_prefix_in("upload-", directory));
-        let (writer, path) = creating.await?.into_parts();
+        let creating = spawn_blocking(move || NamedTempFile::with_prefix_in("upload-", directory));
+        let (writer, path) = creating.await??.into_parts();
         Ok(SpoolFile {
             path,
             writer: Arc::new(writer),
@@ -149,14 +149,8 @@ impl SpoolFile {
         self.fingerprint.update(&piece);
         self.hashing.update(piece.clone()).await?;
         let mut writer = Arc::clone(&self.writer);
-        on_thread(move || writer.write_all(&piece)).await
+        spawn_blocking(move || writer.write_all(&piece)).await?
     }
-}
-
-async fn on_thread<T: Send + 'static>(
-    work: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> io::Result<T> {
-    spawn_blocking(work).await?
 }
 
 impl SpooledFile {

@@ -109,10 +109,7 @@ impl Node {
             Some(_) => {}
         }
         let (state, krate) = (self.state.clone(), krate.clone());
-        let folded = spawn_blocking(move || state.upstream_file(&krate))
-            .await
-            .map_err(|error| ReadError::Storage(Box::new(error)))?;
-        Ok(folded?)
+        Ok(spawn_blocking(move || state.upstream_file(&krate)).await??)
     }
 
     /// See `Cluster::upstream_file_at_once`.

@@ -84,7 +84,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
             }
             built
         });
-        match built.await.map_err(io::Error::other)? {
+        match built.await? {
             Ok(snapshot) => {
                 self.snapshots.note_built();
                 Ok(snapshot)

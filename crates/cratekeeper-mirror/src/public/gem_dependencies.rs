@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::documents::{Documents, Need, Reload, inventory};
-use super::work::heavy;
+use super::work::UNPACKING;
 use crate::failure::{FailureKind, MirrorFailure};
 
 /// Maximum number of gems that wait. Others are noted again with the next request.
@@ -87,7 +87,7 @@ async fn needed_by(documents: &Documents, id: PublicId) -> Result<BTreeSet<Strin
     let Some(document) = documents.stored(&id, Reload::IfNeeded).await? else {
         return Ok(BTreeSet::new());
     };
-    let reading = heavy(move || document.open(&id, |it| inventory(it).map(needed_gems)));
+    let reading = UNPACKING.run(move || document.open(&id, |it| inventory(it).map(needed_gems)));
     let read = reading.await.ok().and_then(Result::ok);
     let needed = read.ok_or_else(MirrorFailure::interrupted)?;
     Ok(needed.unwrap_or_default())

@@ -18,7 +18,7 @@ use reader::Reader;
 use tokio::time::{sleep, timeout};
 
 use super::probes::Prober;
-use super::work::{gzip, heavy};
+use super::work::{UNPACKING, gzip};
 use crate::failure::MirrorFailure;
 
 const NAMES: &str = "names.gz";
@@ -102,7 +102,7 @@ impl GemNames {
         let Some(entry) = self.record_store.get(NAMES).await? else {
             return Ok((None, None));
         };
-        let recorded = match heavy(move || RecordedNames::decode(&entry.bytes)).await? {
+        let recorded = match UNPACKING.run(move || RecordedNames::decode(&entry.bytes)).await? {
             Ok(recorded) => Some(self.adopt(recorded)),
             Err(error) => {
                 let (error, place) = (with_causes(&error), self.record_store.describe());
@@ -121,7 +121,7 @@ impl GemNames {
     ) -> anyhow::Result<Arc<RecordedNames>> {
         // The checksum of gzip reveals a corrupt record.
         let encode = |names: &Names| gzip(names.0.as_bytes(), Compression::fast());
-        let encoding = heavy(move || (encode(&names), RecordedNames::of(names)));
+        let encoding = UNPACKING.run(move || (encode(&names), RecordedNames::of(names)));
         let (packed, recorded) = encoding.await?;
         self.record_store.replace(NAMES, packed?.into(), seen).await?;
         Ok(self.adopt(recorded))

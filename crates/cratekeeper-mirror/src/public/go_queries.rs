@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::PublicMirror;
 use super::documents::{Need, REPEAT_WAIT_MAX, Reload, inventory};
 use super::owner::confirm_public;
-use super::work::heavy;
+use super::work::UNPACKING;
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::shared_tasks::{SharedTasks, last_report};
 
@@ -143,7 +143,7 @@ impl PublicMirror {
             return Ok(None);
         };
         let (package, key) = (id.clone(), query.to_owned());
-        let reading = heavy(move || {
+        let reading = UNPACKING.run(move || {
             let note = document.open(&package, |it| inventory(it)?.notes.get(&key).cloned());
             note.ok().flatten()
         });

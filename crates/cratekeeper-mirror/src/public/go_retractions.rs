@@ -12,7 +12,7 @@ use super::PublicMirror;
 use super::documents::{Document, Reload, inventory};
 use super::go_queries::DATING_TIMEOUT;
 use super::verdicts::PublicVerdicts;
-use super::work::heavy;
+use super::work::UNPACKING;
 
 impl PublicMirror {
     /// Records what the newest version retracts, if a rule holds it back. That is no use of it. After a failure, the next list tries again.
@@ -35,7 +35,7 @@ impl PublicMirror {
             return None;
         }
         let (shared, package, wanted) = (Arc::clone(&document), id.clone(), version.to_owned());
-        let noted = heavy(move || read_note(&package, &shared, &wanted)).await;
+        let noted = UNPACKING.run(move || read_note(&package, &shared, &wanted)).await;
         if noted.ok()?.is_some() {
             return None;
         }

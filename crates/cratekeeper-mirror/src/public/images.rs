@@ -25,7 +25,7 @@ use rules::Rules;
 use super::PublicMirror;
 use super::documents::{Document, Reload, Unreadable};
 use super::uses::FileId;
-use super::work::heavy;
+use super::work::UNPACKING;
 use crate::Osv;
 use crate::failure::MirrorFailure;
 use crate::shared_tasks::SharedTasks;
@@ -215,7 +215,7 @@ impl PublicMirror {
             return Ok(Some(same));
         }
         let (package, opened) = (id.clone(), Arc::clone(&document));
-        let opening = heavy(move || opened.open(&package, image_in));
+        let opening = UNPACKING.run(move || opened.open(&package, image_in));
         let failed = |why: String| MirrorFailure::here(&why, id.name(), &self.name);
         let result = opening.await.map_err(|it| failed(it.to_string()))?;
         let image = result.map_err(|it| failed(it.to_string()))?;

@@ -4,11 +4,10 @@ use std::io;
 
 use aws_lc_rs::digest::{Context, SHA256};
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::Checksum;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
-
-use super::on_thread;
 
 /// Number of pieces that can wait, so that the thread always has the next one.
 const QUEUE_MAX: usize = 2;
@@ -40,13 +39,13 @@ async fn hash(mut queue: mpsc::Receiver<Bytes>) -> io::Result<Checksum> {
     // The TLS library also has vector code for processors without SHA-256 instructions. `sha2` has none.
     let mut hasher = Context::new(&SHA256);
     while let Some(first) = queue.recv().await {
-        let hashing = on_thread(move || {
+        let hashing = spawn_blocking(move || {
             hasher.update(&first);
             drop(first);
             while let Ok(piece) = queue.try_recv() {
                 hasher.update(&piece);
             }
-            Ok((hasher, queue))
+            (hasher, queue)
         });
         (hasher, queue) = hashing.await?;
     }

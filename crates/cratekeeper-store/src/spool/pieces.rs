@@ -5,10 +5,11 @@ use std::io;
 use std::os::unix::fs::FileExt;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use futures::stream::{BoxStream, try_unfold};
 use tokio::task::yield_now;
 
-use super::{SpooledFile, on_thread};
+use super::SpooledFile;
 use crate::page_cache::read_cached;
 use crate::{Fingerprint, Source};
 
@@ -63,12 +64,12 @@ impl PieceReader {
             yield_now().await;
         } else {
             let (opened, path) = (self.file.take(), path.clone());
-            let reading = on_thread(move || {
+            let reading = spawn_blocking(move || {
                 let file = opened.map_or_else(|| File::open(path), Ok)?;
                 file.read_exact_at(&mut buffer, start)?;
-                Ok((Some(file), buffer))
+                io::Result::Ok((Some(file), buffer))
             });
-            (self.file, buffer) = reading.await?;
+            (self.file, buffer) = reading.await??;
         }
         self.last = buffer.freeze();
         Ok(self.last.clone())

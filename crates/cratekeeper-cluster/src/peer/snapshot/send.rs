@@ -145,7 +145,7 @@ where
         let sent = self.send_all(vote, &snapshot).await;
         if sent.as_ref().is_err_and(|failure| failure.resumable) {
             // Data that arrives corrupt may already be corrupt on this disk, and only this node can do something about that.
-            blocking(move || snapshot.verify()).await?;
+            spawn_blocking(move || snapshot.verify()).await??;
         }
         sent
     }
@@ -192,12 +192,12 @@ where
         if offset >= size {
             return Ok(());
         }
-        let mut file = blocking(move || {
+        let mut file = spawn_blocking(move || {
             let mut file = File::open(path)?;
             file.seek(SeekFrom::Start(offset))?;
-            Ok(file)
+            io::Result::Ok(file)
         })
-        .await
+        .await?
         .inspect_err(|error| snapshot.note_missing(&described.name, error))?;
         while offset < size {
             while self.sent.saturating_sub(self.acknowledged) >= WINDOW_BYTES {
@@ -207,9 +207,9 @@ where
             let read = move || {
                 let mut data = vec![0; wanted];
                 file.read_exact(&mut data)?;
-                Ok((file, Bytes::from(data)))
+                io::Result::Ok((file, Bytes::from(data)))
             };
-            let (same_file, data) = blocking(read).await?;
+            let (same_file, data) = spawn_blocking(read).await??;
             file = same_file;
             let chunk = pb::SnapshotChunk {
                 file: place as u32,
@@ -257,15 +257,6 @@ where
             }
             None => Ok(Heard::Progress),
         }
-    }
-}
-
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> io::Result<T> {
-    match spawn_blocking(work).await {
-        Ok(done) => done,
-        Err(join) => Err(io::Error::other(join)),
     }
 }
 

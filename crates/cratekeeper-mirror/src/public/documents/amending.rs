@@ -13,7 +13,7 @@ use super::merging::with_accepted;
 use super::record::{Document, Record, Unreadable, inventory};
 use crate::failure::MirrorFailure;
 use crate::public::owner::must_be_public;
-use crate::public::work::heavy;
+use crate::public::work::UNPACKING;
 
 /// Maximum number of attempts. A build requests many versions of one Go module at the same time, through all nodes.
 const ATTEMPTS_MAX: u32 = 20;
@@ -143,7 +143,7 @@ impl Checker {
         let rewriting = self.rewrite_with(id, known, |before| {
             let shared = Arc::clone(&change);
             async move {
-                let changing = heavy(move || shared(before.as_deref()));
+                let changing = UNPACKING.run(move || shared(before.as_deref()));
                 let changed = changing.await.map_err(|error| failed(id, &error))?;
                 changed.map_err(|reason| failed(id, &reason))
             }

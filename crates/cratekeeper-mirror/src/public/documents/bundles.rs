@@ -12,7 +12,7 @@ use super::Documents;
 use super::checking::failed;
 use super::record::{Record, Unreadable, open, packed};
 use crate::failure::MirrorFailure;
-use crate::public::work::heavy;
+use crate::public::work::UNPACKING;
 
 /// A document in a bundle, and what is needed to import it.
 struct Bundled {
@@ -64,7 +64,7 @@ impl Documents {
         exported_ms: u64,
     ) -> Result<Result<(), Unreadable>, MirrorFailure> {
         let (checker, package, body) = (&self.0.checker, id.clone(), packed(&bytes));
-        let validating = heavy(move || open(&package, &body, |_| ()));
+        let validating = UNPACKING.run(move || open(&package, &body, |_| ()));
         if let Err(reason) = validating.await.map_err(|error| failed(id, &error))? {
             return Ok(Err(reason));
         }

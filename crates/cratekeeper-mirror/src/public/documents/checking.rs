@@ -24,7 +24,7 @@ use super::retractions::{LastingRetractions, Retractions};
 use crate::failure::MirrorFailure;
 use crate::measures::{Anomaly, Measures, What};
 use crate::public::owner::{confirm_public, must_be_public, pass_barrier};
-use crate::public::work::heavy;
+use crate::public::work::UNPACKING;
 
 /// Time after which a request has no ETag, because some upstreams always return 304.
 const WHOLE_INTERVAL_MS: u64 = 24 * 60 * 60 * 1000;
@@ -375,7 +375,7 @@ async fn merged(
         }
     };
     let package = id.clone();
-    let merging = heavy(move || with_document(&package, known.as_deref(), arrived, now_ms));
+    let merging = UNPACKING.run(move || with_document(&package, known.as_deref(), arrived, now_ms));
     let result = merging.await.map_err(|error| failed(id, &error))?;
     let (mut record, news) = result.map_err(|reason| unusable(measures, id, &reason))?;
     // The upstream has removed all versions before anyone here needed one.

@@ -21,7 +21,7 @@ use crate::checks::MISSING_FOR;
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::measures::Origin;
 use crate::public::owner::{confirm_public, must_be_public};
-use crate::public::work::heavy;
+use crate::public::work::UNPACKING;
 
 /// Time for which a file of a Maven release stays missing after two answers have said so. A release rarely gets more files.
 const NOT_RELEASED_FOR: Duration = Duration::from_secs(60 * 60);
@@ -42,7 +42,8 @@ impl Documents {
     ) -> BoxFuture<'a, Result<Inventory, MirrorFailure>> {
         Box::pin(async move {
             let ((document, _), package) = (self.find(id, need, None).await?, id.clone());
-            let opening = heavy(move || document.open(&package, |it| inventory(it).cloned()));
+            let opening =
+                UNPACKING.run(move || document.open(&package, |it| inventory(it).cloned()));
             let opened = opening.await.map_err(|error| failed(id, &error))?;
             let inventory = opened.map_err(|reason| failed(id, &reason))?;
             inventory.ok_or_else(|| missing(id))

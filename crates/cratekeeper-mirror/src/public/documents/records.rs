@@ -16,7 +16,7 @@ use super::editions::Edition;
 use super::record::{Answers, Document, Record, changed_ms};
 use crate::checks::Silence;
 use crate::failure::MirrorFailure;
-use crate::public::work::heavy;
+use crate::public::work::UNPACKING;
 use crate::shared_tasks::{SharedTasks, last_report};
 
 /// Maximum size of all records in memory. Those of a typical web application need a third of it.
@@ -157,7 +157,7 @@ impl Records {
     /// Brings a record back from the disk.
     async fn read_copy(&self, id: &PublicId) -> Option<Arc<Record>> {
         let (Entry { bytes, stamp }, wanted) = (self.0.copies.read(id).await?, id.clone());
-        let decoding = heavy(move || Record::decode(&wanted, &bytes, None));
+        let decoding = UNPACKING.run(move || Record::decode(&wanted, &bytes, None));
         let record = Arc::new(Record { stamp: Some(stamp), ..decoding.await.ok()?.ok()? });
 
         // What has arrived in the meantime is at least as new.
@@ -227,7 +227,7 @@ impl Records {
         let stamp = Some(entry.stamp.clone());
         let known = before.as_ref().map(|it| Arc::clone(&it.document));
         let wanted = id.clone();
-        let decoding = heavy(move || {
+        let decoding = UNPACKING.run(move || {
             let decoded = Record::decode(&wanted, &entry.bytes, known);
             decoded.map(|record| (record, NamedEntry::new(entry.bytes, entry.stamp)))
         });

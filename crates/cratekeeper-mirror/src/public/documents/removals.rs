@@ -18,7 +18,7 @@ use super::{Documents, OUTAGE_FRESH_FOR, Reload};
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::measures::What;
 use crate::public::probes::maven::is_page;
-use crate::public::work::heavy;
+use crate::public::work::UNPACKING;
 
 /// Maximum number of versions about which one check asks, and the time for that. Later checks continue with the others.
 const ASKED_MAX: usize = 16;
@@ -206,7 +206,7 @@ async fn omitted_by(
     };
 
     let (id, body, url) = (id.clone(), body.clone(), url.clone());
-    let reading = heavy(move || {
+    let reading = UNPACKING.run(move || {
         let bytes = body.unpack().ok()?;
         for listed in read(&id, &bytes, &url).ok()?.versions().versions {
             omitted.remove(&listed.version);

@@ -57,14 +57,12 @@ pub(super) fn in_words(id: &PublicId, version: &str, file: &str) -> String {
 
 async fn license_in(name: &str, content: &Arc<SpooledFile>) -> Option<String> {
     let (name, content) = (name.to_owned(), Arc::clone(content));
-    let reading = spawn_blocking(move || pypi::license(&name, content.open().ok()?, content.bytes));
-    reading.await.ok()?
+    spawn_blocking(move || pypi::license(&name, content.open().ok()?, content.bytes)).await.ok()?
 }
 
 async fn license_in_pom(content: &Arc<SpooledFile>) -> Option<String> {
     let pom = Arc::clone(content);
-    let reading = spawn_blocking(move || maven::public::license(&beginning(&pom, POM_BYTES_MAX)?));
-    reading.await.ok()?
+    spawn_blocking(move || maven::public::license(&beginning(&pom, POM_BYTES_MAX)?)).await.ok()?
 }
 
 /// Blocks for a while.

@@ -14,7 +14,7 @@ use crate::measures::What;
 use crate::public::PublicMirror;
 use crate::public::documents::Need;
 use crate::public::owner::must_be_public;
-use crate::public::work::heavy;
+use crate::public::work::UNPACKING;
 
 /// Maximum time that a download waits for its date. Builds need none.
 const DATE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -139,7 +139,7 @@ impl PublicMirror {
                 return Ok(None);
             };
             let (package, file) = (id.clone(), name.to_owned());
-            let reading = heavy(move || {
+            let reading = UNPACKING.run(move || {
                 let bytes = body.unpack()?;
                 let document =
                     read(&package, &bytes, &url).map_err(|it| Fault::Unusable(it.sentence))?;

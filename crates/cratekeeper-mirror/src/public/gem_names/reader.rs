@@ -12,7 +12,7 @@ use cratekeeper_upstream::Tail;
 use tokio::time::{Instant, sleep};
 
 use super::{GemNames, RecordedNames, TICK};
-use crate::public::work::heavy;
+use crate::public::work::UNPACKING;
 
 const PATH: &str = "versions";
 const READ_INTERVAL: Duration = Duration::from_secs(60);
@@ -106,7 +106,7 @@ impl<'a> Reader<'a> {
             Tail::NotModified => return Ok(None),
             Tail::Missing => bail!("the upstream has no file `{PATH}`; check its `index`"),
             Tail::Part { bytes, etag } => (bytes, etag),
-            Tail::Whole { body, etag } => (heavy(move || body.unpack()).await??, etag),
+            Tail::Whole { body, etag } => (UNPACKING.run(move || body.unpack()).await??, etag),
         };
         let next = Position::after(&file, 0, etag, Instant::now());
         Ok(Some((file.slice_ref(entries(&file)?), next)))
@@ -118,7 +118,7 @@ impl<'a> Reader<'a> {
         let known = self.shared.known.lock().clone();
         let before = stored.clone().or(known).unwrap_or_default();
         let earlier = Arc::clone(&before);
-        let added = heavy(move || earlier.names.with(&lines, now_ms())).await??;
+        let added = UNPACKING.run(move || earlier.names.with(&lines, now_ms())).await??;
         let recorded = match (added, stored) {
             (None, Some(unchanged)) => unchanged,
             (added, _) => {

@@ -6,7 +6,7 @@ use cratekeeper_formats::go::public::{Excerpt, Head, Record, Tile};
 
 use super::{Checksums, DATABASE, LATEST, Source};
 use crate::failure::{FailureKind, MirrorFailure};
-use crate::public::work::heavy;
+use crate::public::work::UNPACKING;
 
 impl Checksums {
     /// Returns the records of these versions with their proofs, and what connects them with earlier bundles of this registry.
@@ -26,7 +26,7 @@ impl Checksums {
         if !numbers.is_empty() {
             Box::pin(self.add_proofs(&mut excerpt, numbers)).await?;
         }
-        let written = heavy(move || serde_json::to_vec(&excerpt).ok()).await;
+        let written = UNPACKING.run(move || serde_json::to_vec(&excerpt).ok()).await;
         let json = written.ok().flatten().map(Bytes::from);
         json.ok_or_else(|| MirrorFailure::here(&"it cannot be written", DATABASE, &self.name))
     }
@@ -59,7 +59,7 @@ impl Checksums {
 
     /// Verifies and stores what [`Checksums::export`] has returned. Bundles of one registry can arrive in any order.
     pub async fn import(&self, json: Bytes) -> Result<(), MirrorFailure> {
-        let read = heavy(move || serde_json::from_slice::<Excerpt>(&json).ok()).await;
+        let read = UNPACKING.run(move || serde_json::from_slice::<Excerpt>(&json).ok()).await;
         let parsed = read.ok().flatten();
         let excerpt = parsed.ok_or_else(|| self.wrong(LATEST, "the bundle is corrupt"))?;
         let Some(signed) = excerpt.get(LATEST) else {

@@ -20,7 +20,7 @@ use crate::failure::MirrorFailure;
 use crate::measures::Origin;
 use crate::public::PublicMirror;
 use crate::public::files::ReadFrom;
-use crate::public::work::heavy;
+use crate::public::work::UNPACKING;
 
 /// Maximum number of indexes for which the download of a platform counts. An index changes with each of its platforms.
 const INDEXES_MAX: usize = 32;
@@ -169,7 +169,7 @@ impl PublicMirror {
         text: Bytes,
     ) -> Result<String, MirrorFailure> {
         let what = format!("{}@{digest}", id.name());
-        let reading = heavy(move || Manifest::read(&text)).await;
+        let reading = UNPACKING.run(move || Manifest::read(&text)).await;
         let result = reading.map_err(|error| MirrorFailure::here(&error, &what, &self.name))?;
         let manifest = result.map_err(|it| MirrorFailure::unsupported(&it, &what, &self.name))?;
         let (name, media_type) = (digest.to_owned(), manifest.media_type.clone());
