@@ -21,7 +21,7 @@ mod disk_space;
 mod identity;
 #[cfg(test)]
 mod image_tests;
-mod leader_schedule;
+mod leader_task;
 mod net;
 mod node;
 mod node_file;
@@ -45,7 +45,7 @@ mod version_log_tests;
 pub use api::*;
 pub use cluster::{Cluster, rebuild};
 pub use disk_condition::DiskCondition;
-pub use leader_schedule::{LeaderSchedule, LeaderTurn, Timer};
+pub use leader_task::{LeaderTask, LeaderTurn, Timer};
 pub use node::offline::{EntryId, StoppedNode, VolumeReport};
 pub use node::removal_notice::RemovalNotice;
 pub use node::restore::{has_node, restore, was_interrupted};

@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use cratekeeper_base::timestamp::now_ms;
 use cratekeeper_base::with_causes;
-use cratekeeper_cluster::{Cluster, LeaderSchedule};
+use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn};
 use cratekeeper_domain::limits::ADVISORIES_PER_EVENT_MAX;
 use cratekeeper_domain::{Actor, Advisory, AdvisoryKind, AdvisoryList, Feature, PolicyCommand};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::AdvisorySource;
+use futures::future::BoxFuture;
 
 use super::advisory_reading::AdvisoryReading;
 
@@ -57,37 +58,8 @@ impl RustSec {
     /// Returns only if there is no source.
     pub async fn maintain(&self) {
         if let Some(source) = &self.source {
-            tokio::join!(self.keep_recording(source), self.reading.keep_following());
-        }
-    }
-
-    /// A node that becomes the leader reads the source immediately.
-    async fn keep_recording(&self, source: &AdvisorySource) {
-        // Recorded advisories that had no file the last time. Someone may have been copying the files, so they must be missing twice.
-        let mut missing = BTreeSet::new();
-        let mut schedule = LeaderSchedule::default();
-        loop {
-            schedule.next(|| self.may_record().then(|| self.cluster.time_ms())).await;
-            let result = self.read(source, &mut missing).await;
-            self.reading.note(&result).await;
-            schedule.pause(match result {
-                Ok(()) => READ_INTERVAL,
-                Err(error) if !self.is_awaited() => {
-                    tracing::error!(
-                        error,
-                        "cannot read the advisories; those that are recorded stay in use"
-                    );
-                    RETRY_INTERVAL
-                }
-                Err(error) => {
-                    tracing::error!(
-                        target: FIRST_READ_TARGET,
-                        error,
-                        "cannot read the advisories; until they were read once, no one can use mirrored crates"
-                    );
-                    FIRST_RETRY_INTERVAL
-                }
-            });
+            let recorder = Recorder { advisories: self, source, missing: BTreeSet::new() };
+            tokio::join!(self.cluster.run_as_leader(recorder), self.reading.keep_following());
         }
     }
 
@@ -137,6 +109,45 @@ impl RustSec {
         let command = PolicyCommand::RecordAdvisories { changed, gone }.into();
         let executed = self.cluster.execute_within(Actor::default(), command, RECORD_TIMEOUT).await;
         executed.map(drop).map_err(|error| with_causes(&error))
+    }
+}
+
+/// A node that becomes the leader reads the source immediately.
+struct Recorder<'a> {
+    advisories: &'a RustSec,
+    source: &'a AdvisorySource,
+    /// Recorded advisories that had no file the last time. Someone may have been copying the files, so they must be missing twice.
+    missing: BTreeSet<String>,
+}
+
+impl LeaderTask for Recorder<'_> {
+    fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
+        self.advisories.may_record().then(|| cluster.time_ms())
+    }
+
+    fn run(&mut self, _: LeaderTurn) -> BoxFuture<'_, Duration> {
+        Box::pin(async move {
+            let result = self.advisories.read(self.source, &mut self.missing).await;
+            self.advisories.reading.note(&result).await;
+            match result {
+                Ok(()) => READ_INTERVAL,
+                Err(error) if !self.advisories.is_awaited() => {
+                    tracing::error!(
+                        error,
+                        "cannot read the advisories; those that are recorded stay in use"
+                    );
+                    RETRY_INTERVAL
+                }
+                Err(error) => {
+                    tracing::error!(
+                        target: FIRST_READ_TARGET,
+                        error,
+                        "cannot read the advisories; until they were read once, no one can use mirrored crates"
+                    );
+                    FIRST_RETRY_INTERVAL
+                }
+            }
+        })
     }
 }
 
