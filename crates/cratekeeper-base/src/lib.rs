@@ -4,6 +4,7 @@
 
 mod blocking;
 mod causes;
+mod clock;
 mod compute;
 mod dns;
 mod latest;
@@ -12,10 +13,10 @@ mod own_thread;
 mod random;
 pub mod shell;
 mod sized_cache;
-pub mod timestamp;
 
 pub use blocking::{BlockingPool, BlockingTask, TASK_PANICKED, run_in_place, spawn_blocking};
 pub use causes::with_causes;
+pub use clock::now_ms;
 pub use compute::compute;
 pub use dns::resolve_host;
 pub use latest::{Freshness, Latest, Reading};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-pub(crate) use cratekeeper_base::timestamp::now_ms;
+pub(crate) use cratekeeper_base::now_ms;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 

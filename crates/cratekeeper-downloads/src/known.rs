@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{day_of, start_of_day};
+use cratekeeper_domain::{Day, Timestamp};
 use time::{Date, OffsetDateTime, Time};
 
 use super::record::{Content, PackedCounts, WriteTimes};
@@ -133,7 +133,7 @@ impl KnownRecords {
 
     /// Returns the last day after `after`, and up to `last`, of which downloads may be missing.
     pub(super) fn last_gap(&self, after: u32, last: u32, today: u32) -> Option<u32> {
-        let date = |day: u32| time_of(start_of_day(day)).date();
+        let date = |day: u32| Date::from(Day(day));
         (after + 1..=last).rfind(|day| !self.is_whole(date(*day), date(today), &self.pauses))
     }
 
@@ -242,16 +242,15 @@ fn back_from(today: Date) -> impl Iterator<Item = Date> {
 }
 
 pub(super) fn time_of(time_ms: u64) -> OffsetDateTime {
-    let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(time_ms) * 1_000_000);
-    time.unwrap_or(OffsetDateTime::UNIX_EPOCH)
+    Timestamp(time_ms).into()
 }
 
 /// Returns the days since 1970.
 pub(super) fn day_number(day: Date) -> u32 {
-    day_of(milliseconds(day.midnight().assume_utc()))
+    Day::from(day).0
 }
 
 /// Returns the time since 1970.
 pub fn milliseconds(time: OffsetDateTime) -> u64 {
-    u64::try_from(time.unix_timestamp_nanos() / 1_000_000).unwrap_or_default()
+    Timestamp::from(time).ms()
 }

@@ -6,10 +6,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
-    Event, Feature, InstallationEvent, PackageId, RetentionRules, StreamId, day_of, start_of_day,
+    Event, Feature, InstallationEvent, PackageId, RetentionRules, StreamId, Timestamp, day_of,
+    start_of_day,
 };
 use futures::future::BoxFuture;
 use time::{Date, OffsetDateTime};
@@ -283,7 +283,7 @@ impl fmt::Display for UseGap {
 
 impl fmt::Display for UnknownUses {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let second = |time_ms: u64| rfc3339(time_ms / 1000 * 1000);
+        let second = |time_ms: u64| Timestamp(time_ms).whole_seconds();
         match *self {
             UnknownUses::SilentNode { node, since_ms } => {
                 let since = since_ms.map(|it| format!(" since {}", second(it))).unwrap_or_default();

@@ -39,8 +39,8 @@ pub use by::{
     Coverage, Downloadable, DownloadedBy, Downloader, Evidence, Lack, Line, Numbering, Part,
     RECORDED_DAYS, Scope, UNNAMED, UNRECORDED_PERSON, Usage, Users, is_project,
 };
+use cratekeeper_base::now_ms;
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_base::timestamp::now_ms;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Feature, Login, PackageId};

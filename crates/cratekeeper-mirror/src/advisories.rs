@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn};
 use cratekeeper_domain::limits::ADVISORIES_PER_EVENT_MAX;

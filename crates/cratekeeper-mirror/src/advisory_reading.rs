@@ -1,7 +1,7 @@
 //! How the last attempt to read the advisories about crates has ended. Only the leader reads them, so the other nodes learn it from a record.
 
 use cratekeeper_api::UpstreamFailure;
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_base::with_causes;
 use cratekeeper_store::RecordStore;
 use parking_lot::Mutex;

@@ -1,8 +1,9 @@
 //! Describes a failed request for operators, with a remedy and without secrets.
 
 use cratekeeper_api::UpstreamFailure;
-use cratekeeper_base::timestamp::{now_ms, rfc3339};
+use cratekeeper_base::now_ms;
 use cratekeeper_base::with_causes;
+use cratekeeper_domain::Timestamp;
 use cratekeeper_upstream::Fault;
 
 /// Maximum length of each text. Upstreams and clients choose parts of them.
@@ -15,7 +16,7 @@ const WAIT: &str = "Wait until the rate limit ends. With an account in the upstr
 /// Describes a failure that has just happened.
 pub(crate) fn failure(subject: Option<&str>, reason: &str, remedy: &str) -> UpstreamFailure {
     UpstreamFailure {
-        time: rfc3339(now_ms() / 1000 * 1000),
+        time: Timestamp(now_ms()).whole_seconds(),
         subject: subject.map(printable),
         reason: printable(reason),
         remedy: printable(remedy),

@@ -15,9 +15,8 @@ use std::time::Duration;
 
 pub use coverage::Coverage;
 use cratekeeper_api::AdvisoryStatus;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::{Ecosystem, Format, PublicAdvisory, PublicId};
+use cratekeeper_domain::{Ecosystem, Format, PublicAdvisory, PublicId, Timestamp};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::{AdvisorySource, OsvSource};
 use ecosystem_list::EcosystemList;
@@ -108,7 +107,7 @@ impl Osv {
         let (ecosystem, changed_ms) = (self.of(format)?, self.rustsec.changed_ms());
         let (has_rustsec, attempt) = (self.rustsec.source.is_some(), self.rustsec.reading.last());
         let known = ecosystem.known.borrow();
-        let time = |time_ms: u64| rfc3339(time_ms / 1000 * 1000);
+        let time = |time_ms: u64| Timestamp(time_ms).whole_seconds();
         if format != Format::Crate || (!has_rustsec && known.list.is_some()) {
             return Some(AdvisoryStatus {
                 setting: "policy.osv".to_owned(),

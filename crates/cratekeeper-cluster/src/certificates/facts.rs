@@ -99,7 +99,7 @@ pub(crate) fn in_words(names: &[String], none: &str) -> String {
 }
 
 pub(crate) fn date(time: OffsetDateTime) -> String {
-    time.format(&Rfc3339).unwrap_or_else(|_| time.unix_timestamp().to_string())
+    time.format(&Rfc3339).unwrap_or_else(|_| time.to_string())
 }
 
 fn ip(bytes: &[u8]) -> Option<String> {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use cratekeeper_domain::Timestamp;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::facts::CertificateFacts;
@@ -138,10 +139,10 @@ pub(crate) fn first_expiry_ms() -> Option<u64> {
 
 /// Reports in logs, metrics and the status of the cluster which certificate is in use from now on.
 pub fn note_certificate(port: Port, facts: &CertificateFacts) {
-    let expiry_ms = u64::try_from(facts.not_after.unix_timestamp()).unwrap_or(0) * 1000;
+    let expiry_ms = Timestamp::from(facts.not_after).ms();
     EXPIRY_MS[port as usize].store(expiry_ms, Ordering::Relaxed);
     let port = port.name();
-    let expires = facts.not_after.unix_timestamp();
+    let expires = expiry_ms / 1000;
     #[expect(clippy::cast_precision_loss, reason = "seconds since 1970 fit into 53 bits")]
     metrics::gauge!("cratekeeper_tls_certificate_expiry_timestamp_seconds", "port" => port)
         .set(expires as f64);

@@ -1,6 +1,6 @@
 //! Carries the advisories into a closed network.
 
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_domain::{Ecosystem, Format, PublicAdvisories};
 use cratekeeper_store::RecordStoreError;
 use futures::future::BoxFuture;

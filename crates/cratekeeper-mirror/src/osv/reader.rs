@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::limits::DAY_MS;

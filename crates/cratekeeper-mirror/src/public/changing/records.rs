@@ -372,7 +372,7 @@ fn with_old_copy(new: &Header, old: Option<Record>) -> Bytes {
 mod tests {
     use std::path::Path;
 
-    use cratekeeper_base::timestamp::now_ms;
+    use cratekeeper_base::now_ms;
 
     use super::*;
     use crate::disk_space::DiskSpace;

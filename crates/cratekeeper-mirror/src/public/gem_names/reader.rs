@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::bail;
 use bytes::Bytes;
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_base::with_causes;
 use cratekeeper_formats::gem::public::names::entries;
 use cratekeeper_upstream::Tail;

@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_api::exception_command::exception_command;
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{Format, MirroredFacts, Policy, PublicFacts, PublicId, Rule, Tag};
+use cratekeeper_domain::{
+    Format, MirroredFacts, Policy, PublicFacts, PublicId, Rule, Tag, Timestamp,
+};
 use cratekeeper_formats::image::public::Image;
 use tokio::time::sleep;
 
@@ -75,7 +76,8 @@ impl Cooldown {
         let holding = self.holding(digest, image.tagged_ms(tag, digest));
         let (rule, until_ms) = holding.unwrap_or((delaying, None));
 
-        let end = until_ms.map_or_else(|| "the upstream confirms it".to_owned(), rfc3339);
+        let end = until_ms
+            .map_or_else(|| "the upstream confirms it".to_owned(), |at| Timestamp(at).to_string());
         let command = exception_command(&format!("{id}@{digest}"), [rule.name.as_str()]);
         let reason = format!(
             "rule \"{}\" holds back the newest digest of {id}:{tag} until {end}. To allow it, run {command}",

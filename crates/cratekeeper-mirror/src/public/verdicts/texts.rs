@@ -3,8 +3,7 @@
 use cratekeeper_api::exception_command::{exception_command, exception_target};
 use cratekeeper_api::mirrored::{refusal_clause, version_page};
 use cratekeeper_base::shell::quoted;
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::PublicId;
+use cratekeeper_domain::{PublicId, Timestamp};
 
 use crate::refused_version::{RefusedVersion, with_link};
 
@@ -132,5 +131,5 @@ pub(super) fn refused_parts(id: &PublicId, version: &str, names: &[String]) -> S
 }
 
 fn until(until_ms: Option<u64>) -> String {
-    until_ms.map_or_else(String::new, |at| format!(" until {}", rfc3339(at)))
+    until_ms.map_or_else(String::new, |at| format!(" until {}", Timestamp(at)))
 }
