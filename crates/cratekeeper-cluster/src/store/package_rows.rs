@@ -5,7 +5,7 @@ use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_domain::{
     Event, Package, PackageEvent, PackageFile, PackageId, PackageVersion, StreamId, Upload,
 };
-use cratekeeper_wire::encode_package_file;
+use cratekeeper_wire::Wire;
 use cratekeeper_wire::pb::state::{
     KeepRow, PackageFileRow, PackageReleaseRow, PackageRow, SnapshotBuild,
 };
@@ -108,7 +108,7 @@ fn publish(
 
 fn file_row(file: &PackageFile, upload: &Upload, origin: &Origin<'_>) -> PackageFileRow {
     let row = PackageFileRow {
-        file: Some(encode_package_file(file)),
+        file: file.to_wire(),
         sequence: origin.sequence,
         build: upload.build.clone(),
         ..PackageFileRow::default()

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::{
-    FileOrigin, Import, Keep, Login, Mark, Owner, Ownership, Package, PackageVersion,
+    FileOrigin, Import, Keep, Login, Mark, Owner, Ownership, Package, PackageFile, PackageVersion,
     PublishedFile, Retirement, VersionTotals,
 };
-use cratekeeper_wire::decode_package_file;
+use cratekeeper_wire::Wire;
 use cratekeeper_wire::pb::event::VersionMark;
 use cratekeeper_wire::pb::state::{
     DistTag, KeepRow, PackageFileRow, PackageReleaseRow, PackageRow, RetirementRow,
@@ -124,7 +124,7 @@ pub(super) fn keep_of(row: KeepRow) -> Result<Keep, StorageError> {
 }
 
 pub(super) fn file_of(row: PackageFileRow) -> Result<PublishedFile, StorageError> {
-    let file = row.file.and_then(|file| decode_package_file(file).ok());
+    let file = PackageFile::from_wire(row.file, "file").ok();
     let imported = row.imported_at_ms.map(|imported_at_ms| Import {
         imported_at_ms,
         origin: FileOrigin {

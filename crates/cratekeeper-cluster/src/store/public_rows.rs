@@ -1,8 +1,8 @@
 //! The rows of public packages. They never lack events, because no release without these rows stores such an event.
 
 use cratekeeper_domain::{PublicEvent, PublicFile, PublicId, PublicPackage};
+use cratekeeper_wire::Wire;
 use cratekeeper_wire::pb::state::PublicFileRow;
-use cratekeeper_wire::{decode_fetched_file, encode_fetched_file};
 use prost::Message;
 
 use super::error::StorageError;
@@ -41,7 +41,7 @@ pub(super) fn project_public(
     part.fold(event, time_ms);
     if let Some(file) = part.files.get(name) {
         let row = PublicFileRow {
-            file: Some(encode_fetched_file(&file.fetched())),
+            file: file.fetched().to_wire(),
             first_used_ms: file.first_used_ms,
             changed_ms: file.changed_ms,
         };
@@ -52,7 +52,7 @@ pub(super) fn project_public(
 
 pub(super) fn public_file_of(bytes: &[u8]) -> Result<PublicFile, StorageError> {
     let row: PublicFileRow = decode(Family::Meta, bytes)?;
-    let file = decode_fetched_file(row.file)
+    let file = Wire::from_wire(row.file, "file")
         .map_err(|error| StorageError::Damaged(format!("a file of a public package: {error}")))?;
     Ok(PublicFile::new(file, row.first_used_ms, row.changed_ms))
 }

@@ -8,7 +8,7 @@ use cratekeeper_domain::{
     CanonicalName, CrateEvent, CrateName, Event, Krate, Login, RecordedEvent, RequestId, Session,
     SessionId, StoredDocs, StreamId, StreamState, TokenId, UpstreamCrateId, Version, VersionFacts,
 };
-use cratekeeper_wire::decode_docs;
+use cratekeeper_wire::Wire;
 use cratekeeper_wire::pb::state;
 
 use super::database::{Database, chain_hash_at};
@@ -230,8 +230,10 @@ pub(crate) fn docs(
 }
 
 pub(super) fn docs_of(row: &state::VersionRow) -> Result<Option<StoredDocs>, StorageError> {
-    let docs = row.docs.clone().map(|docs| decode_docs(Some(docs)));
-    docs.transpose()
+    row.docs
+        .clone()
+        .map(|docs| StoredDocs::from_wire(docs, "docs"))
+        .transpose()
         .map_err(|error| StorageError::Damaged(format!("the documentation of a version: {error}")))
 }
 

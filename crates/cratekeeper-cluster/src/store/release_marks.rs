@@ -6,7 +6,8 @@
 use cratekeeper_domain::{
     Event, ImageEvent, Mark, PackageEvent, PackageId, ReleaseMarks, StreamId, day_of,
 };
-use cratekeeper_wire::{decode_deletion, encode_deletion};
+use cratekeeper_wire::Wire;
+use cratekeeper_wire::pb::event as pb;
 use prost::Message;
 
 use super::database::Database;
@@ -56,7 +57,8 @@ impl Writer<'_, '_> {
         match event {
             PackageEvent::DeletionScheduled { releases, deletion } => {
                 for release in releases {
-                    self.put(DELETIONS, release, encode_deletion(deletion).encode_to_vec());
+                    let row: pb::ScheduledDeletion = deletion.to_wire();
+                    self.put(DELETIONS, release, row.encode_to_vec());
                 }
             }
             PackageEvent::DeletionCanceled { releases } => {
@@ -156,7 +158,10 @@ pub(crate) fn read(
     let (moment, mut marks) = (Moment::uncached(database), ReleaseMarks::default());
     let text = |release: &[u8]| String::from_utf8_lossy(release).into_owned();
     moment.visit(Family::Meta, &key(DELETIONS, id, ""), |release, row| {
-        marks.scheduled.insert(text(release), decode_deletion(decode(Family::Meta, row)?));
+        let stored: pb::ScheduledDeletion = decode(Family::Meta, row)?;
+        let deletion = Wire::from_wire(stored, "deletion")
+            .map_err(|error| StorageError::Damaged(error.to_string()))?;
+        marks.scheduled.insert(text(release), deletion);
         Ok(())
     })?;
     moment.visit(Family::Meta, &key(USES, id, ""), |release, row| {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use cratekeeper_domain::{
     Checksum, Event, Login, PackageId, ReleaseSboms, SbomFailure, StoredSbom, StreamId,
 };
+use cratekeeper_wire::Wire;
 use cratekeeper_wire::pb::state::{self, SbomRow};
-use cratekeeper_wire::{decode_sbom_object, encode_sbom_object};
 use prost::Message;
 
 use super::append::Place;
@@ -119,7 +119,7 @@ pub(super) fn visit_all(
 
 fn row_of(lists: &ReleaseSboms) -> SbomRow {
     let encode = |stored: &StoredSbom| state::StoredSbom {
-        list: Some(encode_sbom_object(&stored.list)),
+        list: stored.list.to_wire(),
         stored_at_ms: stored.stored_at_ms,
         stored_by: stored.stored_by.as_ref().map(Login::to_string),
         sequence: stored.sequence,
@@ -145,7 +145,7 @@ fn lists_of(bytes: &[u8]) -> Result<ReleaseSboms, StorageError> {
 fn stored_of(row: state::StoredSbom) -> Result<StoredSbom, StorageError> {
     let author = row.stored_by.as_deref().map(Login::parse);
     Ok(StoredSbom {
-        list: decode_sbom_object(row.list).map_err(corrupt)?,
+        list: Wire::from_wire(row.list, "list").map_err(corrupt)?,
         stored_at_ms: row.stored_at_ms,
         stored_by: author.transpose().map_err(corrupt)?,
         sequence: row.sequence,
