@@ -38,7 +38,10 @@ use crate::node::gauges::Gauges;
 use crate::node::removal_notice::RemovalNotice;
 use crate::node::{Node, storage};
 use crate::peer::Change;
-use crate::store::{self, Generation, queries, search};
+use crate::store::{self, Generation, history, queries, search};
+
+/// Size of the records that [`Cluster::events_in`] holds in memory, unless a single one is larger.
+const EVENT_BATCH_BYTES: usize = 256 << 10;
 
 /// One node of a cluster. Cheap to clone.
 ///
@@ -385,9 +388,27 @@ impl Cluster {
         self.found(queries::docs(&self.node.state().live(), name, version)?)
     }
 
+    /// Returns the event with this sequence, if the history here reaches it.
+    pub fn event(&self, sequence: u64) -> Result<Option<RecordedEvent>, ReadError> {
+        Ok(history::find_event(&self.node.state().live(), sequence)?)
+    }
+
+    /// Returns the events after sequence `after` up to `until`, in order. They are read when needed, in batches of a limited size. The iterator
+    /// also ends at the newest event, and after an error.
+    pub fn events_in(
+        &self,
+        after: u64,
+        until: u64,
+    ) -> impl Iterator<Item = Result<RecordedEvent, ReadError>> + Send + '_ {
+        let state = self.node.state();
+        let read_batch =
+            move |after| history::records(&state.live(), after, until, EVENT_BATCH_BYTES);
+        history::in_batches(after, read_batch).map(|event| Ok(event?))
+    }
+
     /// Returns up to `limit` events after sequence `after`, in order.
     pub fn events(&self, after: u64, limit: usize) -> Result<Vec<RecordedEvent>, ReadError> {
-        Ok(queries::events(&self.node.state().live(), after, limit)?)
+        Ok(history::events(&self.node.state().live(), after, limit)?)
     }
 
     /// Returns up to `limit` events of one stream, newest first: those before position `before` in the stream, or all.
@@ -398,7 +419,7 @@ impl Cluster {
         limit: usize,
     ) -> Result<Vec<RecordedEvent>, ReadError> {
         let live = self.node.state().live();
-        Ok(queries::stream_events(&live, stream, before, limit)?)
+        Ok(history::stream_events(&live, stream, before, limit)?)
     }
 
     /// Sequence of the newest applied event. The receiver is notified when it grows.
@@ -413,7 +434,7 @@ impl Cluster {
 
     /// Hex chain hash at a sequence, if the history here reaches it.
     pub fn chain_at(&self, sequence: u64) -> Result<Option<String>, ReadError> {
-        Ok(queries::chain_at(&self.node.state().live(), sequence)?)
+        Ok(history::chain_at(&self.node.state().live(), sequence)?)
     }
 
     /// The history of this node, up to the newest event applied here.
@@ -430,7 +451,7 @@ impl Cluster {
         bytes_max: usize,
     ) -> Result<Vec<Bytes>, ReadError> {
         let live = self.node.state().live();
-        Ok(queries::records(&live, after, until, bytes_max)?)
+        Ok(history::records(&live, after, until, bytes_max)?)
     }
 
     /// Whether the disk has enough free space. Without it, a node accepts no changes, and no uploads that belong to a change.

@@ -14,6 +14,7 @@ mod followers;
 #[cfg(test)]
 mod frozen_tests;
 mod generation;
+pub(crate) mod history;
 mod hot_rows;
 pub(crate) mod image_blocks;
 pub(crate) mod image_queries;

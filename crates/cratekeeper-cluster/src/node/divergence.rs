@@ -10,7 +10,7 @@ use crate::api::Failure;
 use crate::node::Node;
 use crate::node::corruption::{self, START_EMPTY, corruption_message};
 use crate::raft_types::LogId;
-use crate::store::queries;
+use crate::store::history;
 
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -34,7 +34,7 @@ impl Node {
         if !self.wait_sequence(theirs.sequence, Instant::now() + CATCH_UP_TIMEOUT).await {
             return false;
         }
-        match queries::chain_at(&self.state.live(), theirs.sequence) {
+        match history::chain_at(&self.state.live(), theirs.sequence) {
             Ok(Some(ours)) if ours == theirs.chain => true,
             Ok(ours) => {
                 self.fail(Failure::Refused(differs(

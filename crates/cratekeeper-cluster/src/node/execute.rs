@@ -16,7 +16,7 @@ use crate::node::Node;
 use crate::node::decision::{DecisionInput, storage};
 use crate::node::disk_watch::room_for;
 use crate::peer::CallError;
-use crate::store::queries;
+use crate::store::history;
 
 /// Maximum number of decisions for one command. The leader decides again if a stream that it read has changed.
 const DECISIONS_MAX: u32 = 8;
@@ -229,7 +229,7 @@ impl Node {
         }
         let mut done = Vec::new();
         for read in &seen.reads {
-            let by_it = queries::done_by(&self.state.live(), request.request, read, since);
+            let by_it = history::done_by(&self.state.live(), request.request, read, since);
             done.extend(by_it.map_err(storage)?);
         }
         done.sort_by_key(|recorded| recorded.sequence);

@@ -282,7 +282,7 @@ mod tests {
 
     use super::*;
     use crate::store::StagedWrites;
-    use crate::store::queries::stream_events;
+    use crate::store::history::stream_events;
     use crate::store::test_events::store_events;
 
     const STREAM: StreamId = StreamId::Installation;

@@ -6,7 +6,7 @@ use cratekeeper_domain::{Event, Login, SessionId, StreamId};
 use super::database::Database;
 use super::error::StorageError;
 use super::families::Family;
-use super::queries::records;
+use super::history::records;
 use super::staged::StagedWrites;
 use super::values::recorded;
 

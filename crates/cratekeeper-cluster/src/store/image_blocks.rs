@@ -7,9 +7,9 @@ use cratekeeper_wire::pb::state::{ImageBlockRow, ImageManifestRow, ImageRetiredR
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, image_block, image_blocks, image_manifest, image_retired};
+use super::history::event;
 use super::image_queries::fields;
 use super::image_rows::{existing, pushed, put};
-use super::queries::event;
 use super::staged::StagedWrites;
 use super::values::{decode, stored};
 

@@ -12,8 +12,8 @@ use cratekeeper_wire::{Append, decode_append, encode_append};
 use proptest::prelude::*;
 
 use super::families::{Family, META_PACKAGES};
+use super::history::event;
 use super::package_rows::ROWS;
-use super::queries::event;
 use super::{
     StagedWrites, State, append, inventories, named_objects, package_queries, package_search,
 };

@@ -9,7 +9,7 @@ use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, numbered, prefix};
 use super::folded::{head, sequence_at};
-use super::queries::event;
+use super::history::event;
 use super::values::decode;
 
 /// Returns the lines of the versions that were published until `time_ms`. Empty if there is no such crate.

@@ -1,21 +1,21 @@
-//! Queries for crates, versions, tokens and the history. They read the local state and never use the network.
+//! Queries for crates, versions, accounts and uses. They read the local state and never use the network.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use cratekeeper_domain::{
-    CanonicalName, CrateEvent, CrateName, Event, Krate, Login, RecordedEvent, RequestId, Session,
-    SessionId, StoredDocs, StreamId, StreamState, TokenId, UpstreamCrateId, Version, VersionFacts,
+    CanonicalName, CrateEvent, CrateName, Event, Krate, Login, Session, SessionId, StoredDocs,
+    StreamId, StreamState, TokenId, UpstreamCrateId, Version, VersionFacts,
 };
 use cratekeeper_wire::Wire;
 use cratekeeper_wire::pb::state;
 
-use super::database::{Database, chain_hash_at};
-use super::error::{StorageError, missing_event};
+use super::database::Database;
+use super::error::StorageError;
 use super::families::{Family, prefix, version_key};
-use super::folded::{FoldedStream, head, sequence_at};
-use super::values::{checksum_of, decode, recorded, stored, unless_empty};
+use super::folded::{FoldedStream, head};
+use super::history::event;
+use super::values::{checksum_of, decode, stored, unless_empty};
 use crate::api::{CrateSummary, FirstUse, TarballEntry, VersionSummary};
 
 pub(crate) fn token_owner(
@@ -298,96 +298,6 @@ pub(super) fn streams<'a>(
             .map_err(|_| StorageError::Damaged("a stream name".to_owned()))?;
         stored(StreamId::parse(name))
     }))
-}
-
-/// Returns events in order, starting after sequence `after`.
-pub(crate) fn events(
-    database: &Database,
-    after: u64,
-    limit: usize,
-) -> Result<Vec<RecordedEvent>, StorageError> {
-    let mut events = Vec::new();
-    for item in database.scan(Family::Events, b"", &(after + 1).to_be_bytes())?.take(limit) {
-        let (_, record) = item?;
-        events.push(recorded(&record)?);
-    }
-    Ok(events)
-}
-
-/// Returns events of a stream, newest first: those before position `before`, or all.
-pub(crate) fn stream_events(
-    database: &Database,
-    stream: &StreamId,
-    before: Option<u64>,
-    limit: usize,
-) -> Result<Vec<RecordedEvent>, StorageError> {
-    let key = stream.to_string();
-    let newest = head(database, &key)?;
-    let last = before.map_or(newest, |before| newest.min(before.saturating_sub(1)));
-    let mut events = Vec::new();
-    for position in (1..=last).rev().take(limit) {
-        events.push(event(database, sequence_at(database, &key, position)?)?);
-    }
-    Ok(events)
-}
-
-/// Returns what `request` did to `stream`, newest first. The search goes back from the stream's newest position to sequence `after`.
-pub(crate) fn done_by(
-    database: &Database,
-    request: RequestId,
-    (stream, newest): &(StreamId, u64),
-    after: u64,
-) -> Result<Vec<RecordedEvent>, StorageError> {
-    let key = stream.to_string();
-    let mut done = Vec::new();
-    for position in (1..=*newest).rev() {
-        let sequence = sequence_at(database, &key, position)?;
-        if sequence <= after {
-            break;
-        }
-        let recorded = event(database, sequence)?;
-        if recorded.request == request {
-            done.push(recorded);
-        }
-    }
-    Ok(done)
-}
-
-/// Returns the stored records after `after` and up to `until`, in order: at least one if there is any, then as many as fit into
-/// `bytes_max`.
-pub(crate) fn records(
-    database: &Database,
-    after: u64,
-    until: u64,
-    bytes_max: usize,
-) -> Result<Vec<Bytes>, StorageError> {
-    let mut records = Vec::new();
-    let (mut next, mut bytes) = (after + 1, 0);
-    for item in database.scan(Family::Events, b"", &next.to_be_bytes())? {
-        let (key, record) = item?;
-        if next > until || (bytes > 0 && bytes + record.len() > bytes_max) {
-            break;
-        }
-        if *key != next.to_be_bytes() {
-            return Err(missing_event(next));
-        }
-        bytes += record.len();
-        next += 1;
-        records.push(record.into_vec().into());
-    }
-    Ok(records)
-}
-
-/// The chain hash at a sequence as hex, if the history reaches it.
-pub(crate) fn chain_at(database: &Database, sequence: u64) -> Result<Option<String>, StorageError> {
-    Ok(chain_hash_at(database, sequence)?.map(hex::encode))
-}
-
-pub(super) fn event(database: &Database, sequence: u64) -> Result<RecordedEvent, StorageError> {
-    let record = database
-        .get(Family::Events, &sequence.to_be_bytes())?
-        .ok_or_else(|| missing_event(sequence))?;
-    recorded(&record)
 }
 
 pub(crate) fn version_row(

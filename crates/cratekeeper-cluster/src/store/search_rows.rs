@@ -15,8 +15,8 @@ use super::error::{StorageError, missing_event};
 use super::families::{
     Family, META_SEARCH, META_SEARCH_CATEGORIES, prefix, search_dependent, search_needs, search_row,
 };
+use super::history::records;
 use super::package_search::index_package;
-use super::queries::records;
 use super::staged::StagedWrites;
 use super::tag_order::newest_tag;
 use super::values::{decode, recorded, stored};

@@ -11,7 +11,7 @@ use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, search_row, search_version};
 use super::folded::{head, sequence_at};
-use super::queries::event;
+use super::history::event;
 use super::search_rows::SearchRow;
 use super::values::stored;
 use crate::api::ReadError;

@@ -14,7 +14,7 @@ use super::database::Database;
 use super::error::{StorageError, missing_event};
 use super::families::Family;
 use super::folded::sequence_at;
-use super::queries::{event, stream_events};
+use super::history::{event, stream_events};
 use super::values::{decode, number, recorded};
 use crate::api::{LogRestore, LogSince, ProvenVersion, SeenLog};
 
