@@ -120,7 +120,7 @@ fn list(list: AccountList) {
                 or_dash(account.name),
                 state.to_owned(),
                 signed_in,
-                account.created_at,
+                account.created_at.to_string(),
             ]
         }),
     );

@@ -17,7 +17,6 @@ pub use call::Call;
 pub(crate) use call::{LARGE_UPLOAD_TIMEOUT, NO_TIMEOUT};
 pub(crate) use caller_token::{CallerToken, token_in};
 pub(crate) use cargo_login::{CargoFiles, ENV_PROVIDER, TOKENS, cargo_variable, is_alike};
-pub(crate) use connection::is_local;
 use connection::{authorities, base, built};
 pub use connection::{http_client, http_client_trusting, in_time};
 use cratekeeper_api::Me;

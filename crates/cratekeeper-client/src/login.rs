@@ -8,11 +8,12 @@ use std::path::Path;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use cratekeeper_api::Me;
+use cratekeeper_domain::is_loopback;
 use reqwest::StatusCode;
 use serde_json::json;
 use url::Url;
 
-use crate::client::{Api, CallerToken, StoredLogin, is_local, server_url, status};
+use crate::client::{Api, CallerToken, StoredLogin, server_url, status};
 use crate::global::Global;
 use crate::print::{self, line, note};
 use crate::setup::Record;
@@ -52,7 +53,7 @@ pub(crate) async fn login(
     {
         return Err(error);
     }
-    if server.scheme() == "http" && !is_local(&server) {
+    if server.scheme() == "http" && !is_loopback(&server) {
         note("warning: with http://, everyone on the network can read your token");
     }
     if let Some(repository) = git_repository(&resolve(file.parent().unwrap_or(&file))) {

@@ -8,12 +8,13 @@ mod removal;
 mod restores;
 mod versions;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::ensure;
 use clap::Subcommand;
 use cratekeeper_api::{Manifest, Package, PackageList, PackageSummary};
-use indicatif::BinaryBytes;
+use cratekeeper_domain::format_size;
 use prune::PruneArguments;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -234,7 +235,7 @@ async fn list(words: &str, api: &Api, output: Output) -> anyhow::Result<()> {
                     package.id,
                     or_dash(package.newest_version),
                     commas(&package.owners),
-                    package.created_at,
+                    package.created_at.to_string(),
                 ]
             }),
         );
@@ -270,7 +271,12 @@ fn show(package: Package, is_one: bool) {
     }
 
     let kept = Vec::from_iter(package.kept.into_iter().filter_map(|keep| {
-        Some([names.get(&keep.release)?.clone(), keep.reason, or_dash(keep.kept_by), keep.kept_at])
+        Some([
+            names.get(&keep.release)?.clone(),
+            keep.reason,
+            or_dash(keep.kept_by),
+            keep.kept_at.to_string(),
+        ])
     }));
     if !kept.is_empty() {
         line("\nKept, so that no rule removes them:");
@@ -278,9 +284,9 @@ fn show(package: Package, is_one: bool) {
     }
 
     let marks = package.deletions.into_iter().filter(|it| is_one || !parts.contains(&it.release));
-    let marked = Vec::from_iter(
-        marks.filter_map(|it| Some([names.get(&it.release)?.clone(), it.rule, it.delete_on])),
-    );
+    let marked = Vec::from_iter(marks.filter_map(|it| {
+        Some([names.get(&it.release)?.clone(), it.rule, it.delete_on.to_string()])
+    }));
     if !marked.is_empty() {
         let id = package.id;
         line(format!(
@@ -310,7 +316,7 @@ fn show_manifests(mut manifests: Vec<Manifest>) {
     if manifests.len() > 1 {
         manifests.retain(|it| !is_part(it));
     }
-    manifests.sort_by(|one, other| other.pushed_at.cmp(&one.pushed_at));
+    manifests.sort_by_key(|manifest| Reverse(manifest.pushed_at));
     table(
         [
             "TAGS",
@@ -326,9 +332,9 @@ fn show_manifests(mut manifests: Vec<Manifest>) {
         manifests.into_iter().map(|it| {
             [
                 commas(it.tags.iter().map(|tag| &tag.name)),
-                or_dash(it.total_bytes.map(BinaryBytes)),
+                or_dash(it.total_bytes.map(format_size)),
                 it.platforms.len().max(1).to_string(),
-                it.pushed_at,
+                it.pushed_at.to_string(),
                 or_dash(it.pushed_by),
                 it.downloads.to_string(),
                 or_dash(it.downloaded_on),

@@ -83,13 +83,4 @@ pub(super) fn commas<'a>(values: impl IntoIterator<Item = &'a String>) -> String
     or_dash(Some(values.join(",")).filter(|text| !text.is_empty()))
 }
 
-/// Formats a number with its noun, such as `1,204 versions`.
-pub(super) fn counted(count: usize, noun: &str) -> String {
-    let plural = if count == 1 { "" } else { "s" };
-    format!("{} {noun}{plural}", grouped(count))
-}
 
-/// Formats a number such as `1,204`.
-pub(super) fn grouped(count: usize) -> String {
-    indicatif::HumanCount(count as u64).to_string()
-}

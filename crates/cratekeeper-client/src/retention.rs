@@ -10,6 +10,7 @@ use clap::Subcommand;
 use cratekeeper_api::{
     PlannedRelease, PlannedRemovals, Retention, RetentionNotice, RetentionPlan, RetentionRules,
 };
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Pattern, decode_text, format_size};
 use cratekeeper_formats::retention::rules_file;
 use serde_json::Value;
@@ -64,7 +65,7 @@ pub(super) async fn run(
         match rules.rule.len() {
             _ if !notice.changed => line("the rules are already the same"),
             0 => line("retention has ended: no rule removes anything"),
-            count => line(format!("applied {}", print::counted(count, "rule"))),
+            count => line(format!("applied {}", counted(count, "rule"))),
         }
         print_notice(&notice);
     })
@@ -183,7 +184,7 @@ fn release_row(release: PlannedRelease) -> [String; 5] {
         None => format!("stays: {}", or_dash(release.stays)),
     };
     let tags = commas(&release.tags);
-    [release.package, release.release, tags, release.used_on, result]
+    [release.package, release.release, tags, release.used_on.to_string(), result]
 }
 
 fn print_notice(notice: &RetentionNotice) {

@@ -13,10 +13,11 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use cratekeeper_api::SbomUpload;
+use cratekeeper_domain::words::counted;
 
 use crate::client::whole_body;
 use crate::global::Global;
-use crate::print::{self, counted, line};
+use crate::print::{self, line};
 use crate::release_name::ReleaseName;
 use crate::sbom_files::read_files;
 
@@ -94,7 +95,7 @@ pub fn syft_program() -> Option<PathBuf> {
 }
 
 fn report(name: &ReleaseName, upload: SbomUpload) {
-    let packages = counted(upload.packages as usize, "package");
+    let packages = counted(upload.packages, "package");
     for release in upload.releases {
         let platform = release.platform.map(|it| format!(" ({it})"));
         let what = format!("{name}{}", platform.unwrap_or_default());
@@ -104,7 +105,7 @@ fn report(name: &ReleaseName, upload: SbomUpload) {
             line(format!("stored a list of {packages} for {what}"));
         }
         if let Some(old) = release.replaced {
-            let had = counted(old.packages as usize, "package");
+            let had = counted(old.packages, "package");
             let (author, time) = (print::or_dash(old.stored_by), old.stored_at);
             line(format!("  it replaces the list of {had} that {author} uploaded at {time}"));
         }
@@ -113,7 +114,7 @@ fn report(name: &ReleaseName, upload: SbomUpload) {
     if upload.packages == 0 {
         line("the list is empty, so `cratekeeper audit` reports it as not checked");
     } else if upload.unchecked > 0 {
-        let unchecked = counted(upload.unchecked as usize, "package");
+        let unchecked = counted(upload.unchecked, "package");
         line(format!("{unchecked} cannot be checked. `cratekeeper audit {name}` has the reasons"));
     }
 }

@@ -8,12 +8,13 @@ use std::io::{self, IsTerminal};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use cratekeeper_domain::words::counted;
 use cratekeeper_formats::client_settings::{Client, Registry, rustup_variables};
 
 use self::plan::Plan;
 pub(crate) use self::record::Record;
 use crate::global::{Global, Output};
-use crate::print::{counted, line, note};
+use crate::print::{line, note};
 use crate::probes;
 use crate::user_settings::{Connection, Locations, fetch};
 

@@ -191,7 +191,7 @@ fn list(list: TeamList) {
                 team.name,
                 commas(&team.groups),
                 commas(&team.members),
-                team.created_at,
+                team.created_at.to_string(),
                 print::or_dash(team.quota_bytes.map(format_size)),
             ]
         }),

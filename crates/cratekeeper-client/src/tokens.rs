@@ -3,9 +3,10 @@
 use anyhow::bail;
 use clap::{Args, Subcommand};
 use cratekeeper_api::{IssuedToken, NewToken, TokenList};
+use cratekeeper_base::now_ms;
 
 use super::Global;
-use super::expiry::{self, Expiry};
+use super::expiry::Expiry;
 use super::print::{self, commas, line, note, or_dash, table};
 use super::typed;
 use crate::client::parse;
@@ -106,7 +107,7 @@ fn list(list: TokenList) {
         list.tokens.into_iter().map(|token| {
             let state = if token.revoked {
                 "revoked"
-            } else if token.expires_at.as_deref().is_some_and(expiry::is_past) {
+            } else if token.expires_at.is_some_and(|time| time.ms() <= now_ms()) {
                 "expired"
             } else {
                 "active"
@@ -116,7 +117,7 @@ fn list(list: TokenList) {
                 token.name,
                 commas(&token.scopes),
                 commas(&token.crates),
-                token.created_at,
+                token.created_at.to_string(),
                 or_dash(token.expires_at),
                 state.to_owned(),
             ]

@@ -3,9 +3,10 @@
 use clap::Args;
 use cratekeeper_api::{NO_TEAM, StoreTotal, Usage, UsageLine};
 use cratekeeper_domain::format_size;
+use cratekeeper_domain::words::grouped;
 
 use super::Output;
-use super::print::{self, grouped, line, note, or_dash, table};
+use super::print::{self, line, note, or_dash, table};
 use super::typed;
 use crate::client::Api;
 

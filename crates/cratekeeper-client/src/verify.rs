@@ -11,9 +11,9 @@ use anyhow::{Context, bail};
 use clap::Args;
 use cratekeeper_api::{VersionProofs, WantedProofs};
 use cratekeeper_domain::shown;
+use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_wire::checkpoint::Checkpoint;
 use cratekeeper_wire::{LogEntry, LoggedJob};
-use indicatif::HumanCount;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
@@ -21,7 +21,7 @@ use self::history::{History, PublishedVersion};
 use self::locked::LockedPackages;
 use super::Global;
 use super::lock_file::lock_file_here;
-use super::print::{self, counted, line, or_dash, table};
+use super::print::{self, line, or_dash, table};
 use crate::client::{Api, Retry, index_of, parse, status};
 use crate::text_file::read_text;
 
@@ -118,13 +118,13 @@ impl VerifyArguments {
     }
 
     fn log_line(&self, seen: Option<&Checkpoint>, now: &Checkpoint, file: &Path) -> String {
-        let (size, file) = (counted(now.head.size as usize, "version"), file.display());
+        let (size, file) = (counted(now.head.size, "version"), file.display());
         if self.saves() {
             return format!("The log has {size}. Commit {file}.");
         }
         match seen {
             Some(seen) => {
-                let seen = HumanCount(seen.head.size);
+                let seen = grouped(seen.head.size);
                 format!("The log has {size} and continues {file} ({seen}).")
             }
             None => format!(
@@ -153,9 +153,9 @@ impl VerifyArguments {
             History::Restored(_) if self.accept_restore => Ok(()),
             History::Restored(restore) => bail!(
                 "the registry no longer has the history in {file}\n  {file} has {} versions. The registry reports that a restore on {} kept {} of them.\n  If an administrator confirms this, run `cratekeeper verify --accept-restore`, and commit {file}.",
-                HumanCount(seen.head.size),
-                date(&restore.time),
-                HumanCount(restore.kept)
+                grouped(seen.head.size),
+                restore.time.day(),
+                grouped(restore.kept)
             ),
             History::Foreign => bail!(
                 "{file} is about {}, and the registry is {}\n  Check --server. If an administrator confirms that the registry was set up again, delete {file} and run `cratekeeper verify --save`.",
@@ -227,7 +227,7 @@ fn show(versions: &[PublishedVersion]) {
     table(["crate", "version", "published", "by", "origin"], rows);
     line(match versions.len() {
         1 => "1 version is exactly as published.".to_owned(),
-        count => format!("{} versions are exactly as published.", HumanCount(count as u64)),
+        count => format!("{} versions are exactly as published.", grouped(count)),
     });
     let yanked = versions.iter().filter(|it| it.yanked);
     let yanked: Vec<String> = yanked

@@ -17,12 +17,13 @@ use std::path::Path;
 
 use anyhow::{Context, ensure};
 use cratekeeper_api::UpstreamList;
+use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_domain::{decode_text, is_hidden};
 use reading::ParsedList;
 pub(crate) use upstreams::typed;
 
 use crate::client::{Api, Retry, parse};
-use crate::print::{counted, grouped, note};
+use crate::print::note;
 
 /// Far more than a table of 50,000 versions needs.
 const FILE_BYTES_MAX: u64 = 16 * 1024 * 1024;

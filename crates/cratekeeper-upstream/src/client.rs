@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use cratekeeper_domain::{CRATES_IO, Format, decode_text};
+use cratekeeper_domain::{CRATES_IO, Format, decode_text, is_loopback};
 use hyper_util::client::proxy::matcher::Matcher;
 use parking_lot::Mutex;
 use reqwest::header::{AUTHORIZATION, AsHeaderName, HeaderMap, HeaderValue, LOCATION, RETRY_AFTER};
 use reqwest::{ClientBuilder, Method, Proxy, Response, StatusCode};
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep, timeout};
-use url::{Host, Url};
+use url::Url;
 
 use crate::addresses::{ConfiguredResolver, NotPublic, PublicResolver};
 use crate::audience::Advice;
@@ -513,7 +513,7 @@ fn with_proxy(
 ) -> Result<(ClientBuilder, Matcher), InvalidOption> {
     let Some(url) = proxy else {
         // A proxy cannot reach an index on this machine.
-        return Ok(if is_local(index) {
+        return Ok(if is_loopback(index) {
             (builder.no_proxy(), Matcher::builder().build())
         } else {
             (builder, Matcher::from_system())
@@ -525,15 +525,6 @@ fn with_proxy(
         InvalidOption::new("proxy", problem)
     })?;
     Ok((builder.proxy(proxy), rules))
-}
-
-fn is_local(url: &Url) -> bool {
-    match url.host() {
-        Some(Host::Ipv4(address)) => address.is_loopback(),
-        Some(Host::Ipv6(address)) => address.is_loopback(),
-        Some(Host::Domain(name)) => name == "localhost",
-        None => false,
-    }
 }
 
 fn build(builder: ClientBuilder) -> Result<reqwest::Client, InvalidOption> {

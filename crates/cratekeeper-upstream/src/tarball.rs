@@ -4,7 +4,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use bytes::Bytes;
-use cratekeeper_domain::Checksum;
+use cratekeeper_domain::{Checksum, Timestamp};
 use futures::Stream;
 use futures::future::BoxFuture;
 use futures::stream::try_unfold;
@@ -127,7 +127,7 @@ pub(crate) fn modified_ms(headers: &HeaderMap) -> Option<u64> {
 /// Reads a header with a time such as `Sat, 21 Nov 2026 12:00:00 GMT`.
 pub(crate) fn time_ms(headers: &HeaderMap, name: HeaderName) -> Option<u64> {
     let time = OffsetDateTime::parse(header(headers, name)?, &Rfc2822).ok()?;
-    u64::try_from(time.unix_timestamp()).ok()?.checked_mul(1000)
+    (time >= OffsetDateTime::UNIX_EPOCH).then(|| Timestamp::from(time).ms())
 }
 
 fn too_large(bytes_max: u64) -> Fault {

@@ -59,7 +59,8 @@ fn list(DismissalList { dismissals }: DismissalList) {
     if dismissals.is_empty() {
         print::line("Nothing is dismissed.");
     }
-    let row = |it: Dismissal| [it.advisory, it.packages, it.until, it.author, it.reason];
+    let row =
+        |it: Dismissal| [it.advisory, it.packages, it.until.to_string(), it.author, it.reason];
     let head = ["ADVISORY", "PACKAGES", "UNTIL", "BY", "REASON"];
     print::harmless_table(head, dismissals.into_iter().map(row));
 }

@@ -4,8 +4,7 @@ use anyhow::ensure;
 use cratekeeper_api::AuditReport;
 use cratekeeper_api::audit_overview::AuditOverview;
 use cratekeeper_domain::Severity;
-
-use crate::print::counted;
+use cratekeeper_domain::words::counted;
 
 /// The lowest severity that fails.
 #[derive(Clone, Copy)]

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use cratekeeper_api::audit_overview::{AuditOverview, PackageOverview};
 use cratekeeper_api::{AuditReport, Upgrade};
+use cratekeeper_domain::words::{and_more, counted, grouped};
 
-use crate::print::{counted, grouped, harmless_line as say, harmless_table};
+use crate::print::{harmless_line as say, harmless_table};
 
 /// Maximum number of releases that a line about a gap names.
 const RELEASES_NAMED_MAX: usize = 3;
@@ -44,17 +45,12 @@ fn row(upgrade: &Upgrade, has_remark: bool) -> [String; 5] {
     let (severity, fix) = upgrade.verdict();
     let advisories = match upgrade.findings.first() {
         Some(only) if has_remark => format!("{}  {}", only.advisory, only.remark()),
-        worst => and_more(worst.map_or("", |it| &it.advisory), upgrade.findings.len()),
+        worst => {
+            and_more(worst.map_or("", |it| &it.advisory), upgrade.findings.len().saturating_sub(1))
+        }
     };
     let name = package.label();
     [severity, &name, &package.version, fix, &advisories].map(str::to_owned)
-}
-
-fn and_more(worst: &str, count: usize) -> String {
-    match count {
-        0 | 1 => worst.to_owned(),
-        _ => format!("{worst} and {} more", count - 1),
-    }
 }
 
 pub(super) fn print_team(team: &str, overview: &AuditOverview) {
@@ -120,8 +116,8 @@ fn team_row(package: &PackageOverview) -> Option<[String; 5]> {
     let without_fix = if worst.severity == "malware" { "remove it" } else { "no known fix" };
     Some([
         worst.label().to_owned(),
-        and_more(&release, package.releases.affected),
-        and_more(&worst.advisory, package.vulnerabilities),
+        and_more(release, package.releases.affected.saturating_sub(1)),
+        and_more(&worst.advisory, package.vulnerabilities.saturating_sub(1)),
         worst.component.clone(),
         worst.fixed_in.as_deref().unwrap_or(without_fix).to_owned(),
     ])

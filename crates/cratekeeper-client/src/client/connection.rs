@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
-use cratekeeper_domain::tidy_pem;
+use cratekeeper_domain::{is_loopback, tidy_pem};
 use reqwest::Certificate;
 use tokio::time::timeout;
 use url::Url;
@@ -54,7 +54,8 @@ pub(super) fn base(server: &Url) -> reqwest::ClientBuilder {
         // Redirects are followed only where they are expected, with a new client for their target.
         .redirect(reqwest::redirect::Policy::none())
         .user_agent(concat!("cratekeeper/", env!("CARGO_PKG_VERSION")));
-    if is_local(server) {
+    // No proxy can reach a server on this machine.
+    if is_loopback(server) {
         builder = builder.no_proxy();
     }
     if server.scheme() == "http" {
@@ -62,14 +63,4 @@ pub(super) fn base(server: &Url) -> reqwest::ClientBuilder {
         builder = builder.tls_certs_only([]);
     }
     builder
-}
-
-/// Returns whether a server is on this machine, where no proxy can reach it.
-pub(crate) fn is_local(server: &Url) -> bool {
-    match server.host() {
-        Some(url::Host::Ipv4(address)) => address.is_loopback(),
-        Some(url::Host::Ipv6(address)) => address.is_loopback(),
-        Some(url::Host::Domain(name)) => name == "localhost",
-        None => false,
-    }
 }

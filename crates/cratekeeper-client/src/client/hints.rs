@@ -1,10 +1,9 @@
 //! Explains why a server cannot be reached, and what to do about it.
 
 use cratekeeper_base::with_causes;
+use cratekeeper_domain::is_loopback;
 use hyper_util::client::proxy::matcher::Matcher;
 use url::Url;
-
-use super::connection::is_local;
 
 /// Returns advice for a call that got no answer.
 pub(super) fn hint(error: &reqwest::Error, server: &Url) -> String {
@@ -56,7 +55,7 @@ pub(crate) fn tls_problem(causes: &str) -> Option<String> {
 
 /// Returns the address of the proxy that the environment names for a server.
 pub(crate) fn proxy_of(server: &Url) -> Option<String> {
-    if is_local(server) {
+    if is_loopback(server) {
         return None;
     }
     let server: http::Uri = server.as_str().parse().ok()?;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use cratekeeper_api::{Crate, ListedVersion, SearchResults};
-use cratekeeper_base::timestamp::{now_ms, parse_rfc3339};
+use cratekeeper_base::now_ms;
 use cratekeeper_domain::limits::DAY_MS;
 use reqwest::StatusCode;
 use tokio::time::{Instant, sleep};
@@ -166,7 +166,7 @@ impl Worker<'_> {
                 .await?;
             let mut is_last = found.crates.len() < CRATES_PER_PAGE;
             for krate in found.crates {
-                let changed_ms = unix_ms(&krate.updated_at)?;
+                let changed_ms = krate.updated_at.ms();
                 is_last |= changed_ms < self.since_ms;
                 changed.push((krate.name, changed_ms));
             }
@@ -186,7 +186,7 @@ impl Worker<'_> {
         };
         let mut again_ms = None;
         for version in krate.versions.iter().rev() {
-            let published_ms = unix_ms(&version.summary.published_at)?;
+            let published_ms = version.summary.published_at.ms();
             if !self.is_wanted(&krate, version, published_ms) {
                 continue;
             }
@@ -275,8 +275,4 @@ impl Worker<'_> {
 
 fn named(version: &ListedVersion) -> CrateVersion {
     CrateVersion { krate: version.summary.krate.clone(), version: version.summary.version.clone() }
-}
-
-fn unix_ms(time: &str) -> anyhow::Result<u64> {
-    parse_rfc3339(time).context("the registry returned an invalid time")
 }

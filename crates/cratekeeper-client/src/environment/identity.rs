@@ -4,15 +4,13 @@ use std::env;
 
 use anyhow::{Context, bail};
 use cratekeeper_api::{ExchangedToken, IdentityToken};
+use cratekeeper_domain::EXCHANGED_PREFIX;
 use serde::Deserialize;
 use url::Url;
 
 use crate::client::{Api, CallerToken, http_client_trusting, parse, status};
 
 pub(super) const ADVICE: &str = "On GitHub, give the job the permission `id-token: write`. Elsewhere, pass its identity token in CRATEKEEPER_TOKEN or CRATEKEEPER_TOKEN_FILE";
-
-/// Prefix of a token that a job has exchanged.
-const EXCHANGED: &str = "ck_job_";
 
 #[derive(Deserialize)]
 struct GitHubAnswer {
@@ -52,7 +50,7 @@ pub(super) async fn as_job(api: Api) -> anyhow::Result<Api> {
 }
 
 pub(super) fn is_exchanged(token: &str) -> bool {
-    token.starts_with(EXCHANGED)
+    token.starts_with(EXCHANGED_PREFIX)
 }
 
 /// Returns whether a token expires with its job: an exchanged one, or an identity token, which has three parts.

@@ -5,11 +5,12 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{AccountList, TeamList};
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Owner, Role, typed_name};
 
 use super::ImportArguments;
 use crate::client::{Api, parse};
-use crate::print::{counted, note};
+use crate::print::note;
 use crate::text_file::read_text;
 
 /// Maximum number of owners in one line of a report.

@@ -3,10 +3,9 @@
 use std::io::IsTerminal;
 use std::time::Duration;
 
+use cratekeeper_domain::words::grouped;
 use futures::{StreamExt, TryStreamExt, stream};
-use indicatif::{
-    HumanCount, HumanDuration, ProgressBar, ProgressDrawTarget, ProgressStyle, WeakProgressBar,
-};
+use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressStyle, WeakProgressBar};
 use tokio::time::sleep;
 
 use super::REQUESTS_MAX;
@@ -62,7 +61,7 @@ fn line(step: &str, bar: &ProgressBar) -> String {
     let (done, all) = (bar.position(), bar.length().unwrap_or_default());
     let eta = bar.eta();
     let left = if eta.is_zero() { String::new() } else { format!(", {} left", HumanDuration(eta)) };
-    format!("{step}: {} of {}{left}", HumanCount(done), HumanCount(all))
+    format!("{step}: {} of {}{left}", grouped(done), grouped(all))
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! `cratekeeper package history`: the events of a package, with one row for each.
 
 use cratekeeper_api::{AnyEvent, AnyEventList, EventContent, PackageEvent};
+use cratekeeper_domain::words::and_more;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -127,7 +128,7 @@ fn describe_retention(content: EventContent) -> Option<(&'static str, String)> {
     };
     let by_rule = |releases: String, rule: String| format!("{releases}: rule `{rule}`");
     let listed = |releases: Vec<String>| match releases.as_slice() {
-        [first, _, _, ..] => format!("{first} and {} more", releases.len() - 1),
+        [first, _, _, ..] => and_more(first, releases.len() - 1),
         few => commas(few),
     };
 

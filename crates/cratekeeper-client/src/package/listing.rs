@@ -4,8 +4,7 @@ use std::cmp::Reverse;
 
 use anyhow::Context;
 use cratekeeper_api::{Manifest, Package, PackageVersion};
-use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::{Mark, PackageId, day_of};
+use cratekeeper_domain::{Mark, PackageId, Timestamp};
 use cratekeeper_formats::retention::{ReleaseFacts, ReleaseTag};
 
 use crate::client::{Api, parse};
@@ -30,7 +29,7 @@ pub(super) async fn read_all(id: &PackageId, api: &Api) -> anyhow::Result<Packag
 
 /// Returns the manifests, or the versions that are not removed. The one that got a file last comes first.
 pub(super) fn releases(package: &Package) -> anyhow::Result<Vec<ReleaseFacts>> {
-    let manifests = package.manifests.iter().map(|it| manifest_facts(it, package));
+    let manifests = package.manifests.iter().map(|it| Ok(manifest_facts(it, package)));
     let existing = package.versions.iter().filter(|it| it.state != Mark::Removed.as_str());
     let versions = existing.map(|it| version_facts(it, package));
 
@@ -58,38 +57,36 @@ pub(super) async fn hidden_manifests(
     Ok(facts.collect())
 }
 
-fn manifest_facts(manifest: &Manifest, package: &Package) -> anyhow::Result<ReleaseFacts> {
-    let tags = manifest.tags.iter().map(|tag| {
-        anyhow::Ok(ReleaseTag { name: tag.name.clone(), set_at_ms: time_ms(&tag.set_at)? })
-    });
-    let restored_at_ms = manifest.restored_at.as_deref().map(time_ms).transpose()?;
-    Ok(ReleaseFacts {
+fn manifest_facts(manifest: &Manifest, package: &Package) -> ReleaseFacts {
+    let tags = manifest
+        .tags
+        .iter()
+        .map(|tag| ReleaseTag { name: tag.name.clone(), set_at_ms: tag.set_at.ms() });
+    ReleaseFacts {
         name: manifest.digest.clone(),
-        published_at_ms: time_ms(&manifest.pushed_at)?,
-        downloaded_on: manifest.downloaded_on.as_deref().map(day).transpose()?,
-        restored_on: restored_at_ms.map(day_of),
+        published_at_ms: manifest.pushed_at.ms(),
+        downloaded_on: manifest.downloaded_on.map(|day| day.0),
+        restored_on: manifest.restored_at.map(|time| time.day().0),
         kept: kept(package, &manifest.digest),
-        tags: tags.collect::<Result<_, _>>()?,
+        tags: tags.collect(),
         parts: manifest.platforms.clone(),
         subject: manifest.subject.clone(),
         ..ReleaseFacts::default()
-    })
+    }
 }
 
 fn version_facts(version: &PackageVersion, package: &Package) -> anyhow::Result<ReleaseFacts> {
-    let updated_at = version.updated_at.as_deref().context(
+    let updated_at = version.updated_at.context(
         "the registry is older than 0.4.0, and does not report when a version was last used. Upgrade all its nodes to prune this format",
     )?;
     let naming = package.dist_tags.iter().filter(|(_, named)| **named == version.version);
     let tags = naming.map(|(name, _)| ReleaseTag { name: name.clone(), set_at_ms: 0 });
-    let imported_at_ms = imported_without_use(version).map(time_ms).transpose()?;
-    let restored_at_ms = version.restored_at.as_deref().map(time_ms).transpose()?;
     Ok(ReleaseFacts {
         name: version.version.clone(),
-        published_at_ms: time_ms(updated_at)?,
-        downloaded_on: version.downloaded_on.as_deref().map(day).transpose()?,
-        imported_on: imported_at_ms.map(day_of),
-        restored_on: restored_at_ms.map(day_of),
+        published_at_ms: updated_at.ms(),
+        downloaded_on: version.downloaded_on.map(|day| day.0),
+        imported_on: imported_without_use(version).map(|time| time.day().0),
+        restored_on: version.restored_at.map(|time| time.day().0),
         kept: kept(package, &version.version),
         is_withdrawn: version.state != Mark::Usable.as_str(),
         tags: tags.collect(),
@@ -98,24 +95,14 @@ fn version_facts(version: &PackageVersion, package: &Package) -> anyhow::Result<
 }
 
 /// Returns the time of an import from a registry that did not tell the last download. That may have been just before.
-fn imported_without_use(version: &PackageVersion) -> Option<&str> {
+fn imported_without_use(version: &PackageVersion) -> Option<Timestamp> {
     let mut origins = version.files.iter().filter_map(|it| it.imported.as_ref());
     let is_known = origins.any(|it| it.used_on.is_some());
-    version.imported_at.as_deref().filter(|_| !is_known)
+    version.imported_at.filter(|_| !is_known)
 }
 
 /// Returns why an owner keeps a version or a manifest.
 fn kept(package: &Package, release: &str) -> Option<String> {
     let keep = package.kept.iter().find(|keep| keep.release == release)?;
     Some(keep.reason.clone())
-}
-
-/// Parses a time in an answer of the registry.
-fn time_ms(text: &str) -> anyhow::Result<u64> {
-    parse_rfc3339(text).with_context(|| format!("the registry returned the invalid time `{text}`"))
-}
-
-/// Parses a date in an answer of the registry.
-pub(super) fn day(text: &str) -> anyhow::Result<u32> {
-    time_ms(&format!("{text}T00:00:00Z")).map(day_of)
 }

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::ensure;
 use cratekeeper_api::{Package, PackageVersion, Removal, VersionSettings};
-use cratekeeper_domain::{Format, Mark, PackageId, is_same_version};
-use indicatif::BinaryBytes;
+use cratekeeper_domain::{Format, Mark, PackageId, format_size, is_same_version};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -32,7 +31,7 @@ pub(super) fn show(
             table(
                 ["FILE", "SIZE", "SHA-256"],
                 files.map(|it| {
-                    let size = BinaryBytes(it.bytes).to_string();
+                    let size = format_size(it.bytes);
                     [harmless(&it.name), size, it.checksum]
                 }),
             );
@@ -47,7 +46,7 @@ pub(super) fn show(
                 it.version.clone(),
                 state(&it, tags),
                 it.files.len().to_string(),
-                it.published_at.clone(),
+                it.published_at.to_string(),
                 publisher(&it),
                 it.downloads.to_string(),
             ]

@@ -1,10 +1,10 @@
 //! Prints what new rules would have done in the past.
 
 use cratekeeper_api::{LeftOut, Past, PastAttack, PastRule};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
+use cratekeeper_domain::Timestamp;
+use cratekeeper_domain::words::{counted, grouped};
 
-use crate::print::{counted, grouped, line, note};
+use crate::print::{line, note};
 
 /// Maximum number of stopped attacks, of other attacks, and of projects for each rule. `--output json` has more.
 const ATTACKS_MAX: usize = 10;
@@ -24,7 +24,7 @@ fn lines(past: &Past) -> Vec<String> {
         let text = "no new or changed rule hides or denies versions, so there is nothing to try on the past";
         return vec![text.to_owned()];
     }
-    let (day, _) = past.since.split_once('T').unwrap_or_default();
+    let day = past.since.day();
     let mut lines = vec![String::new(), format!("Since {day}:")];
     for rule in &past.rules {
         lines.push(summary(rule, past));
@@ -84,20 +84,18 @@ fn attack(attack: &PastAttack) -> String {
         [project] => format!(" by {project}"),
         projects => format!(" by one of {}", projects.join(", ")),
     };
-    let published = attack.published_at.as_deref();
-    let age = match published.and_then(|at| between(at, &attack.first_used_at)) {
+    let age = match attack.published_at.and_then(|at| between(at, attack.first_used_at)) {
         Some(age) => format!("{age} after its publication"),
         None => "at an unknown age".to_owned(),
     };
-    let allowed = attack.allowed_at.as_deref();
-    let reason =
-        match (attack.outcome.as_str(), allowed.and_then(|at| between(at, &attack.known_at))) {
-            ("missed", _) => ". The rule allows it".to_owned(),
-            ("already_refused", _) => ". The current rules refuse it, too".to_owned(),
-            ("delayed", Some(early)) => format!(". The delay ends {early} too early"),
-            ("delayed", None) => ". No rule refuses it after the delay".to_owned(),
-            _ => String::new(),
-        };
+    let early = attack.allowed_at.and_then(|at| between(at, attack.known_at));
+    let reason = match (attack.outcome.as_str(), early) {
+        ("missed", _) => ". The rule allows it".to_owned(),
+        ("already_refused", _) => ". The current rules refuse it, too".to_owned(),
+        ("delayed", Some(early)) => format!(". The delay ends {early} too early"),
+        ("delayed", None) => ". No rule refuses it after the delay".to_owned(),
+        _ => String::new(),
+    };
     format!("{upstream}/{name} {version}, first used{by} {age}{reason}")
 }
 
@@ -115,10 +113,8 @@ fn left_out(left_out: &LeftOut) -> Option<String> {
 }
 
 /// Returns `None` if the first time is the later one.
-fn between(earlier: &str, later: &str) -> Option<String> {
-    let [from, until] = [earlier, later].map(|it| OffsetDateTime::parse(it, &Rfc3339).ok());
-    let time = until? - from?;
-    (!time.is_negative()).then(|| duration(time.whole_seconds().unsigned_abs()))
+fn between(earlier: Timestamp, later: Timestamp) -> Option<String> {
+    Some(duration(later.ms().checked_sub(earlier.ms())? / 1000))
 }
 
 fn duration(seconds: u64) -> String {

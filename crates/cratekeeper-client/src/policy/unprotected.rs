@@ -2,7 +2,7 @@
 
 use cratekeeper_api::Policy;
 use cratekeeper_api::policy_file::parse_rules;
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_domain::Format;
 
 use super::exceptions::mirrors;

@@ -1,12 +1,16 @@
 //! The answer to a recall as text. What must be done first is at the top, and what is not known is at the end, where a long table cannot hide it.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use cratekeeper_api::{Recall, RecalledRelease, VersionUser};
+use cratekeeper_base::now_ms;
+use cratekeeper_domain::words::counted;
+use cratekeeper_domain::{Day, Timestamp};
 
 use super::RecallArguments;
-use super::words::{day_before, harmless, minute, release_name, say, short_version, user_name};
-use crate::print::{counted, table};
+use super::words::{harmless, minute, release_name, say, short_version, user_name};
+use crate::print::table;
 
 /// Without `--all`, longer lists are shortened.
 const VERSIONS_MAX: usize = 10;
@@ -60,7 +64,7 @@ fn print_users(recall: &Recall) {
     if recall.users.is_empty() {
         return;
     }
-    let since = recall.first_download.as_deref().map(minute);
+    let since = recall.first_download.map(minute);
     let since = since.map(|it| format!(" since {it}")).unwrap_or_default();
     let is_malware = recall.versions.iter().any(|it| it.malware && it.used);
     let replace = if is_malware { "Replace" } else { "If it is malware, replace" };
@@ -148,7 +152,7 @@ pub(super) fn state(release: &RecalledRelease) -> Option<&'static str> {
 }
 
 fn print_pulls(releases: &[RecalledRelease], all: bool) {
-    let pulls = pulls(releases, "");
+    let pulls = pulls(releases, Day(0));
     let shown = if all { usize::MAX } else { PULLS_MAX };
     pulls.iter().take(shown).for_each(say);
     if pulls.len() > shown {
@@ -160,17 +164,17 @@ fn print_pulls(releases: &[RecalledRelease], all: bool) {
 /// Returns one sentence for each client that has pulled one of the images on the day `since` or later, the most recent first.
 pub(super) fn pulls<'a>(
     releases: impl IntoIterator<Item = &'a RecalledRelease>,
-    since: &str,
+    since: Day,
 ) -> Vec<String> {
-    let mut clients: BTreeMap<&str, Vec<(&str, &RecalledRelease)>> = BTreeMap::new();
+    let mut clients: BTreeMap<&str, Vec<(Day, &RecalledRelease)>> = BTreeMap::new();
     for release in releases {
         let users = release.pulled_by.iter();
-        for user in users.filter(|it| it.last_day.as_str() >= since) {
+        for user in users.filter(|it| it.last_day >= since) {
             let pulled = clients.entry(user_name(user)).or_default();
-            pulled.push((&user.last_day, release));
+            pulled.push((user.last_day, release));
         }
     }
-    let today = day_before(0);
+    let today = Timestamp(now_ms()).day();
     let sentences = clients.iter().filter_map(|(client, pulled)| {
         let (day, release) = *pulled.iter().max_by_key(|it| it.0)?;
         let when = if day == today { "today".to_owned() } else { format!("on {day}") };
@@ -181,8 +185,8 @@ pub(super) fn pulls<'a>(
         let name = release_name(release);
         Some((day, format!("{client} has pulled {name} {when}{others}")))
     });
-    let mut by_day: Vec<(&str, String)> = sentences.collect();
-    by_day.sort_by(|one, other| other.0.cmp(one.0));
+    let mut by_day: Vec<(Day, String)> = sentences.collect();
+    by_day.sort_by_key(|it| Reverse(it.0));
     by_day.into_iter().map(|it| it.1).collect()
 }
 

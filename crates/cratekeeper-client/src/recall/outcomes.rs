@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::ensure;
 use cratekeeper_api::{ReleaseOutcome, ReleaseReport, WithdrawalAction};
+use cratekeeper_domain::words::counted;
 
 use super::words::{note, say};
 use crate::Output;
-use crate::print::counted;
 
 pub(super) struct Outcomes {
     output: Output,

@@ -7,19 +7,20 @@ use anyhow::{Context, bail};
 use cratekeeper_api::{
     NamedRelease, Recall, RecalledRelease, Withdrawal, WithdrawalAction, WithdrawalReport,
 };
+use cratekeeper_base::now_ms;
 use cratekeeper_base::random_bytes;
-use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_domain::{WithdrawalId, shown};
+use cratekeeper_domain::words::counted;
+use cratekeeper_domain::{Timestamp, WithdrawalId, shown};
 use serde_json::{Value, json};
 
 use super::answer::pulls;
 use super::journal::{self, Entry};
 use super::outcomes::Outcomes;
-use super::words::{day_before, note, release_name, say};
+use super::words::{note, release_name, say};
 use super::{RecallArguments, commands};
 use crate::Output;
 use crate::client::{Api, Retry};
-use crate::print::{self, counted};
+use crate::print::{self};
 
 /// Number of releases in one request. While a node is down, each change can take half a second, and proxies do not wait long.
 const BATCH: usize = 25;
@@ -138,7 +139,7 @@ fn confirm(images: &[&RecalledRelease], is_confirmed: bool) -> anyhow::Result<()
     note(format!(
         "After the block of {count}, pods and containers that need one cannot start on another machine."
     ));
-    let recent = pulls(open, &day_before(7 * DAY_MS));
+    let recent = pulls(open, Timestamp(now_ms()).day().minus(7));
     note(if recent.is_empty() {
         "No pull is known within a week. Pods that started earlier may still run."
     } else {

@@ -1,7 +1,7 @@
 //! Pieces of text that all parts of the command print. Names, reasons and advisories come from others, so none of them may control the terminal.
 
 use cratekeeper_api::{RecalledRelease, VersionUser};
-use cratekeeper_base::timestamp::{now_ms, rfc3339};
+use cratekeeper_domain::Timestamp;
 
 use crate::print;
 pub(super) use crate::print::{harmless, harmless_line as say};
@@ -30,15 +30,9 @@ pub(super) fn user_name(user: &VersionUser) -> &str {
     user.name.as_deref().unwrap_or("a client without a name")
 }
 
-/// Returns a day such as `2026-11-21`, in UTC.
-pub(super) fn day_before(time_ms: u64) -> String {
-    let time = rfc3339(now_ms().saturating_sub(time_ms));
-    time.chars().take("2026-11-21".len()).collect()
-}
-
 /// Formats a time of the API like `2026-11-21 13:40 UTC`.
-pub(super) fn minute(time: &str) -> String {
-    let start: String = time.chars().take("2026-11-21T13:40".len()).collect();
+pub(super) fn minute(time: Timestamp) -> String {
+    let start: String = time.to_string().chars().take("2026-11-21T13:40".len()).collect();
     format!("{} UTC", start.replace('T', " "))
 }
 

@@ -14,6 +14,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, ensure};
 use cratekeeper_api::{QueuedImage, SbomFailure, SbomQueue};
 use cratekeeper_base::spawn_blocking;
+use cratekeeper_domain::words::counted;
 use cratekeeper_formats::sbom::Sbom;
 use reqwest::StatusCode;
 use tokio::sync::oneshot;
@@ -24,7 +25,7 @@ use self::syft::Syft;
 use super::WorkerArguments;
 use crate::Global;
 use crate::client::{Api, Retry, if_found, is_rejected, is_temporary};
-use crate::print::{counted, line, note};
+use crate::print::{line, note};
 use crate::signals::StopSignals;
 use crate::worker::{must_have_weak_token, tolerate, unattended};
 
@@ -180,7 +181,7 @@ impl<'a> Worker<'a> {
         let name = format!("{}@{}", image.image, image.digest);
         let error = match listed {
             Ok(packages) => {
-                let contents = counted(packages as usize, "package");
+                let contents = counted(packages, "package");
                 line(format!("listed {name}: {contents}"));
                 return Ok(());
             }

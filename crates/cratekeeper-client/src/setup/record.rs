@@ -6,13 +6,14 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
+use cratekeeper_domain::words::counted;
 use cratekeeper_formats::settings_editor::{Change, Editor, NamedUrls, Syntax};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::draft::{Draft, ensure_writable};
 use crate::client::StoredLogin;
-use crate::print::{counted, line};
+use crate::print::line;
 use crate::user_settings::{Access, Locations, cause, encode, read, resolve, write_atomically};
 
 pub(crate) struct Record {

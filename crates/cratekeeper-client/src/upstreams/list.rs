@@ -1,8 +1,8 @@
 //! `cratekeeper upstream list`: one line for each upstream, and a warning for each problem.
 
 use cratekeeper_api::{Upstream, UpstreamFailure, UpstreamList};
-use cratekeeper_base::timestamp::{now_ms, parse_rfc3339};
-use indicatif::BinaryBytes;
+use cratekeeper_base::now_ms;
+use cratekeeper_domain::{Timestamp, format_size};
 
 use crate::print::{note, or_dash, table};
 
@@ -18,7 +18,7 @@ pub(super) fn list(list: UpstreamList) {
                 last_answer(upstream),
                 upstream.failures.to_string(),
                 upstream.index.clone(),
-                or_dash(upstream.stored_bytes.map(BinaryBytes)),
+                or_dash(upstream.stored_bytes.map(format_size)),
                 advisories(upstream),
                 or_dash(upstream.last_failure.as_ref().map(|it| &it.time)),
             ]
@@ -58,8 +58,7 @@ pub(super) fn advisories(upstream: &Upstream) -> String {
     let Some(status) = &upstream.advisories else {
         return "-".to_owned();
     };
-    let read_ms = status.read_at.as_deref().and_then(parse_rfc3339);
-    match read_ms {
+    match status.read_at.map(Timestamp::ms) {
         Some(ms) if status.available => format!("{} old", age(now_ms().saturating_sub(ms))),
         _ if status.available => "available".to_owned(),
         _ if status.has_source => "not read yet".to_owned(),

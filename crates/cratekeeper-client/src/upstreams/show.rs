@@ -7,8 +7,8 @@ use cratekeeper_api::policy_file::parse_rule;
 use cratekeeper_api::{
     CachedPackageList, Conditions, MirrorDownloads, Policy, Refusal, RefusalList, Rule, Upstream,
 };
-use cratekeeper_domain::Format;
-use indicatif::{BinaryBytes, HumanCount};
+use cratekeeper_domain::words::{and_more, counted, grouped};
+use cratekeeper_domain::{Format, format_size};
 use reqwest::StatusCode;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use super::list::{advisories, advisory_failure, described, last_answer, warn_if_full};
 use crate::Output;
 use crate::client::{Api, if_found, is_rejected, parse, rows};
-use crate::print::{self, counted, line, or_dash, table};
+use crate::print::{self, line, or_dash, table};
 
 #[derive(Debug, Args)]
 pub(crate) struct ShowArguments {
@@ -125,11 +125,11 @@ fn print_state(upstream: &Upstream, downloads: Option<MirrorDownloads>) {
     field("Advisories", advisories(upstream) + &problem);
 
     if let Some((stored, limit)) = upstream.stored_bytes.zip(upstream.stored_bytes_limit) {
-        field("Stored", format!("{} of {}", BinaryBytes(stored), BinaryBytes(limit)));
+        field("Stored", format!("{} of {}", format_size(stored), format_size(limit)));
     }
     if let Some(counts) = downloads {
-        let today = HumanCount(counts.days.last().map_or(0, |day| day.downloads));
-        let (all, days) = (HumanCount(counts.downloads), counts.days.len());
+        let today = grouped(counts.days.last().map_or(0, |day| day.downloads));
+        let (all, days) = (grouped(counts.downloads), counts.days.len());
         let share = counts.cached_percent().map(|it| format!("; {it}% needed no upstream"));
         field(
             "Downloads",
@@ -142,7 +142,7 @@ fn print_packages(list: CachedPackageList) {
     line(format!("\nCached: {}", counted(list.total, "package")));
     if !list.packages.is_empty() {
         let cells = list.packages.into_iter().map(|it| {
-            [it.name, BinaryBytes(it.bytes).to_string(), it.files.to_string(), it.last_used]
+            [it.name, format_size(it.bytes), it.files.to_string(), it.last_used.to_string()]
         });
         table(["PACKAGE", "SIZE", "FILES", "LAST USED"], cells);
     } else if list.total > 0 {
@@ -179,11 +179,9 @@ fn print_refusals(list: RefusalList) {
 
 fn refusal_cells(refusal: &Refusal) -> [String; 5] {
     let last = refusal.clients.first().map(|it| it.name.as_ref().unwrap_or(&it.kind));
-    let who = match refusal.clients.len() + refusal.more_clients {
-        0 | 1 => or_dash(last),
-        all => format!("{} and {} more", or_dash(last), all - 1),
-    };
-    let count = usize::try_from(refusal.count).unwrap_or(usize::MAX);
+    let who =
+        and_more(or_dash(last), (refusal.clients.len() + refusal.more_clients).saturating_sub(1));
+    let count = refusal.count;
     let how_often = if refusal.withheld {
         format!("left out of {}", counted(count, "version list"))
     } else {
@@ -192,7 +190,7 @@ fn refusal_cells(refusal: &Refusal) -> [String; 5] {
     let rule = denied_target(&refusal.rule).map_or(refusal.rule.as_str(), |_| "policy deny");
     let at_sign = if refusal.version.is_empty() { "" } else { "@" };
     let version = format!("{}{at_sign}{}", refusal.name, refusal.version);
-    [version, rule.to_owned(), who, refusal.last_at.clone(), how_often]
+    [version, rule.to_owned(), who, refusal.last_at.to_string(), how_often]
 }
 
 fn print_rules(upstream: &str, rules: Option<Vec<Rule>>, limit: usize) {

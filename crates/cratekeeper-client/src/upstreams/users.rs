@@ -43,14 +43,23 @@ async fn is_public_package(wanted: &MirroredVersion, api: &Api) -> bool {
 
 fn first_uses(recorded: api::MirroredVersion) {
     let first_uses = recorded.first_uses.into_iter();
-    table(["LOGIN", "SINCE"], first_uses.map(|first| [or_dash(first.login), first.time]));
+    table(
+        ["LOGIN", "SINCE"],
+        first_uses.map(|first| [or_dash(first.login), first.time.to_string()]),
+    );
 }
 
 fn projects_and_people(answer: VersionUsers) {
     let rows = answer.users.into_iter().map(|user| {
         let evidence = if user.downloaded { "download" } else { "audit" };
         let name = or_dash(user.name);
-        [name, user.kind, user.first_day, user.last_day, evidence.to_owned()]
+        [
+            name,
+            user.kind,
+            user.first_day.to_string(),
+            user.last_day.to_string(),
+            evidence.to_owned(),
+        ]
     });
     table(["NAME", "KIND", "FIRST", "LAST", "KNOWN FROM"], rows);
     note(match answer.recorded_since {

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::ensure;
+use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_domain::{Format, is_hidden, shown};
 
 use super::titles::{self, Ecosystem};
-use crate::print::{counted, grouped};
 
 /// Maximum number of versions before duplicates are removed, including those of other ecosystems.
 const ENTRIES_MAX: usize = 200_000;

@@ -12,6 +12,7 @@ use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::BackupApi;
 use cratekeeper_cluster::{EntryId, StoppedNode, VolumeReport};
+use cratekeeper_domain::format_size;
 use cratekeeper_services::backup::{
     Archive, CheckTarballs, CopySpace, CreateOptions, CreatedBackup, PlaceSettings, S3Access,
     Source, VerifiedBackup, create, place, verify,
@@ -335,7 +336,7 @@ fn created_text(
     print::line(format!(
         "{} new events of {} in {}: {} events of cluster {}, chain {}",
         created.events,
-        size(created.record_bytes),
+        format_size(created.record_bytes),
         record_store.describe(),
         manifest.last_sequence,
         manifest.owner.cluster,
@@ -360,7 +361,7 @@ fn packages_text(created: &CreatedBackup) -> String {
         (Some(added), _) => format!(
             "{} new package files ({})",
             added.packages,
-            size(added.bytes)
+            format_size(added.bytes)
         ),
         (None, Some(at)) if at.in_backups => format!(
             "this backup does not contain the packages in {}: back them up, too",
@@ -452,7 +453,7 @@ fn show(manifest: &Manifest) {
         ("last", time(manifest.updated_at)),
         ("release", manifest.release.clone()),
         ("events", totals.events.to_string()),
-        ("records", size(totals.record_bytes)),
+        ("records", format_size(totals.record_bytes)),
         ("chain", hex::encode(manifest.chain)),
         ("crates", totals.crates.to_string()),
         (
@@ -461,7 +462,7 @@ fn show(manifest: &Manifest) {
                 "{} published, {} removed; size of their tarballs: {}",
                 totals.versions,
                 totals.versions_removed,
-                size(totals.tarball_bytes)
+                format_size(totals.tarball_bytes)
             ),
         ),
         (
@@ -495,8 +496,4 @@ fn show(manifest: &Manifest) {
 
 fn time(time: time::OffsetDateTime) -> String {
     time.format(&time::format_description::well_known::Rfc3339).unwrap_or_else(|_| time.to_string())
-}
-
-pub(super) fn size(bytes: u64) -> String {
-    indicatif::BinaryBytes(bytes).to_string()
 }

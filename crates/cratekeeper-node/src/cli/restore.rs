@@ -9,14 +9,14 @@ use anyhow::Context;
 use clap::Args;
 use cratekeeper_base::random_bytes;
 use cratekeeper_cluster::RestoreOutcome;
-use cratekeeper_domain::{Login, TokenHash, TokenId, TokenText};
+use cratekeeper_domain::{Login, TokenHash, TokenId, TokenText, format_size};
 use cratekeeper_services::backup::{Archive, RestoredPackages, Target, Until, order, target};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::backup::{Progress, S3Arguments, place_settings, size};
+use super::backup::{Progress, S3Arguments, place_settings};
 use super::{ConfigurationArguments, Output, configuration, print};
 use crate::config::{Settings, relative_store, stores};
 use crate::secret_file::write_secret;
@@ -147,7 +147,7 @@ impl Done {
         print::line(format!(
             "{} package files copied to {store} ({})",
             packages.copied,
-            size(packages.bytes)
+            format_size(packages.bytes)
         ));
         print::line(format!(
             "{} is now node {} of the cluster {}, with the new history {}. Start it with `cratekeeper serve`. Other nodes can join with empty data directories",

@@ -5,9 +5,10 @@ use std::env;
 use std::time::Duration;
 
 use cratekeeper_api::{AdvisoryStatus, UpstreamList};
+use cratekeeper_base::now_ms;
 use cratekeeper_base::shell::quoted;
-use cratekeeper_base::timestamp::{now_ms, rfc3339};
 use cratekeeper_client::terminal;
+use cratekeeper_domain::Timestamp;
 use futures::future::join_all;
 use reqwest::RequestBuilder;
 use tokio::time::{Instant, sleep};
@@ -29,7 +30,7 @@ pub(super) struct AdvisoryReport {
     requests: Vec<RequestBuilder>,
     config: serde_json::Value,
     /// Failures before this time belong to an earlier start.
-    started_at: String,
+    started_at: Timestamp,
     command: String,
 }
 
@@ -44,7 +45,7 @@ impl AdvisoryReport {
         Ok(AdvisoryReport {
             requests: node_urls.iter().map(request).collect::<anyhow::Result<_>>()?,
             config: json(config)?,
-            started_at: rfc3339(now_ms() / 1000 * 1000),
+            started_at: Timestamp(now_ms()).whole_seconds(),
             command: own_command(config).unwrap_or_else(|| "the same command, with".to_owned()),
         })
     }

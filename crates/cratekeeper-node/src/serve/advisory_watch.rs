@@ -4,8 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::timestamp::now_ms;
-use cratekeeper_base::{spawn_blocking, with_causes};
+use cratekeeper_base::{now_ms, spawn_blocking, with_causes};
 use cratekeeper_cluster::{LeaderSchedule, ReadError};
 use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
 use cratekeeper_domain::{Actor, AuditCommand, Command, Feature, FindingsReport, PublicCommand};

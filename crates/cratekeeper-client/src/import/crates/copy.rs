@@ -6,9 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use anyhow::Context;
 use bytes::Bytes;
 use cratekeeper_api::{Logins, OwnerList};
-use cratekeeper_base::spawn_blocking;
-use cratekeeper_base::timestamp::{now_ms, rfc3339};
-use cratekeeper_domain::{Rules, Version, validate_upload};
+use cratekeeper_base::{now_ms, spawn_blocking};
+use cratekeeper_domain::{Rules, Timestamp, Version, validate_upload};
 use futures::{StreamExt, TryStreamExt, stream};
 use indicatif::ProgressBar;
 use reqwest::Method;
@@ -242,7 +241,7 @@ impl<'a> Copier<'a> {
             "name": krate.name,
             "vers": version.version.to_string(),
             "import": {
-                "published_at": rfc3339(published_ms.unwrap_or_else(now_ms)),
+                "published_at": Timestamp(published_ms.unwrap_or_else(now_ms)),
                 "index_urls": self.index_urls(&tarball, version),
                 "owners": Vec::from_iter(self.owners.of(name)),
             },

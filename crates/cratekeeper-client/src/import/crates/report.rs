@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_domain::{CRATES_IO, Checksum, Dependency, Listing, UpstreamLine, Version};
 use serde::Serialize;
 use serde_json::json;
@@ -13,7 +14,6 @@ use super::old::{Catalog, OldVersion, ReadFailures};
 use crate::import::owners::Owners;
 use crate::import::print_some;
 use crate::lock_file::LockedPackage;
-use crate::print::{counted, grouped};
 use crate::{Output, print};
 
 #[derive(Default)]

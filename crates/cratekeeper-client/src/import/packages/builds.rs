@@ -1,8 +1,7 @@
 //! Leaves out the old builds of a Maven snapshot that the leader would ignore, because newer ones were deployed here.
 
 use cratekeeper_api::PackageVersion;
-use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::{KnownBuilds, PackageId};
+use cratekeeper_domain::{KnownBuilds, PackageId, Timestamp};
 use cratekeeper_formats::import::build_age;
 
 use super::catalog::{Catalog, OldVersion};
@@ -33,7 +32,7 @@ fn drop_in_version(id: &PackageId, old: &mut OldVersion, ours: &PackageVersion) 
     }
     let known = KnownBuilds {
         names: ours.files.iter().filter_map(|it| build(&it.name)).collect(),
-        newest_ms: ours.updated_at.as_deref().and_then(parse_rfc3339),
+        newest_ms: ours.updated_at.map(Timestamp::ms),
         is_deployed_here: true,
     };
     let kept = known.accept(old.files.keys().map(String::as_str).filter_map(build));

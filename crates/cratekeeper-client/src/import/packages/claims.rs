@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Format, Namespace, PackageId};
 
-use crate::print::{self, grouped};
+use crate::print::{self};
 
 /// A prefix is proposed if so many names have it.
 const PREFIX_NAMES_MIN: usize = 5;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use cratekeeper_api::ClusterStatus;
-use cratekeeper_domain::PackageId;
-use indicatif::BinaryBytes;
+use cratekeeper_domain::words::{counted, grouped};
+use cratekeeper_domain::{PackageId, format_size};
 use serde_json::json;
 
 use super::Mode;
@@ -17,7 +17,7 @@ use super::selection::SelectionOutcome;
 use crate::Output;
 use crate::import::owners::Owners;
 use crate::import::print_some;
-use crate::print::{self, counted, grouped};
+use crate::print::{self};
 
 pub(super) struct Report {
     mode: Mode,
@@ -177,7 +177,7 @@ impl Report {
         let mut facts = Vec::new();
         if files > 0 {
             let (files, versions) = (counted(files, "file"), counted(versions, "version"));
-            facts.push((copied, format!("{files} of {versions}, {}", BinaryBytes(bytes))));
+            facts.push((copied, format!("{files} of {versions}, {}", format_size(bytes))));
         }
         let compared = self.proof.compared.filter(|_| self.same() > Some(0));
         facts.extend(compared.map(|it| ("compared", it.sentence())));

@@ -7,9 +7,8 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use cratekeeper_api::{FileOrigin, ImportedFile, VersionImport};
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::PackageId;
 use cratekeeper_domain::limits::{IMPORT_BYTES_MAX, IMPORT_FILES_MAX};
+use cratekeeper_domain::{PackageId, Timestamp};
 use cratekeeper_formats::import::{self, OldContent};
 use futures::{StreamExt, TryStreamExt, stream};
 use reqwest::Body;
@@ -132,7 +131,7 @@ impl VerifiedFile<'_> {
             bytes: self.content.bytes,
             requires_python: self.old.requires_python.clone(),
             origin: FileOrigin {
-                published_at: self.published_ms().map(rfc3339),
+                published_at: self.published_ms().map(|ms| Timestamp(ms).to_string()),
                 published_by: self.old.published_by.clone(),
                 used_on: self.old.used_on.map(|day| day.to_string()),
             },

@@ -1,8 +1,7 @@
 //! Lists JFrog Artifactory, through its REST API and its query language AQL.
 
 use anyhow::{bail, ensure};
-use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::{Format, PackageId, UNNAMED_BUILD};
+use cratekeeper_domain::{Format, PackageId, UNNAMED_BUILD, parse_rfc3339};
 use cratekeeper_formats::public::Algorithm;
 use reqwest::StatusCode;
 use serde::Deserialize;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet, VecDeque};
 
 use anyhow::{Context, bail};
-use cratekeeper_domain::{Format, PackageId, shown};
+use cratekeeper_domain::{Format, PackageId, Timestamp, shown};
 use cratekeeper_formats::public::Algorithm;
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;
@@ -218,7 +218,7 @@ impl Change {
         let (year, month, day, hour, minute, second) = self.when?;
         let date = Date::from_calendar_date(year, Month::try_from(month).ok()?, day).ok()?;
         let time = date.with_hms(hour, minute, second).ok()?.assume_utc();
-        u64::try_from(time.unix_timestamp() * 1_000).ok()
+        (year >= 1970).then(|| Timestamp::from(time).ms())
     }
 }
 

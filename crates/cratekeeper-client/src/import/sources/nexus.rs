@@ -1,8 +1,7 @@
 //! Lists Sonatype Nexus Repository 3, through its REST API.
 
 use anyhow::Context;
-use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::Format;
+use cratekeeper_domain::{Format, parse_rfc3339};
 use cratekeeper_formats::public::Algorithm;
 use serde::Deserialize;
 use serde_json::Value;

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use cratekeeper_domain::{Checksum, Format, Mark, PackageId};
+use cratekeeper_domain::{Checksum, Day, Format, Mark, PackageId};
 use cratekeeper_formats::public::{Algorithm, Integrity};
-use time::Date;
 use url::Url;
 
 #[derive(Debug, Default)]
@@ -41,7 +40,7 @@ pub(in crate::import) struct OldFile {
     pub(in crate::import) message: String,
     pub(in crate::import) published_ms: Option<u64>,
     pub(in crate::import) published_by: Option<String>,
-    pub(in crate::import) used_on: Option<Date>,
+    pub(in crate::import) used_on: Option<Day>,
     /// What the list of a Python package has for this file.
     pub(in crate::import) requires_python: Option<String>,
 }

@@ -5,13 +5,11 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use cratekeeper_api::{ClusterStatus, LastDownloads, MissingNode};
-use cratekeeper_domain::PackageId;
+use cratekeeper_domain::{PackageId, Timestamp};
 use reqwest::StatusCode;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 use tokio::time::{Instant, sleep};
 
-use crate::client::{Api, TryAgain, parse, status};
+use crate::client::{Api, TryAgain, status};
 use crate::print::note;
 
 /// Removals from the same package share an answer for this long.
@@ -24,7 +22,7 @@ pub(super) struct LastUses<'a> {
     api: &'a Api,
     wait: Duration,
     /// When the registry was first asked, by its clock. The plan is older.
-    planned_at: Option<OffsetDateTime>,
+    planned_at: Option<Timestamp>,
     answer: Option<Answer>,
     /// True after the wait for a registry that cannot ask its nodes.
     has_waited: bool,
@@ -63,8 +61,8 @@ impl<'a> LastUses<'a> {
         let (mut used, mut announced) = (BTreeSet::new(), false);
         loop {
             let asking = self.api.get(&["package", "last-downloads"]).query("id", package);
-            let awaited = match asking.await {
-                Ok(answer) => self.read(parse(&answer)?, &mut used)?,
+            let awaited = match asking.json().await {
+                Ok(answer) => self.read(answer, &mut used),
                 Err(error) if error.is::<TryAgain>() => vec![format!("the registry ({error})")],
                 Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => {
                     self.wait_for_older_registry(package).await?;
@@ -89,15 +87,10 @@ impl<'a> LastUses<'a> {
     }
 
     /// Adds the versions of an answer to `used`, and describes the nodes that are still missing.
-    fn read(
-        &mut self,
-        answer: LastDownloads,
-        used: &mut BTreeSet<String>,
-    ) -> anyhow::Result<Vec<String>> {
-        let asked_at = OffsetDateTime::parse(&answer.asked_at, &Rfc3339)?;
-        let planned_at = *self.planned_at.get_or_insert(asked_at);
+    fn read(&mut self, answer: LastDownloads, used: &mut BTreeSet<String>) -> Vec<String> {
+        let planned_at = *self.planned_at.get_or_insert(answer.asked_at);
         used.extend(answer.versions.into_keys());
-        Ok(awaited(&answer.missing_nodes, planned_at))
+        awaited(&answer.missing_nodes, planned_at)
     }
 
     /// Waits until the nodes have shared their pulls on their own. The check of each manifest then finds them.
@@ -131,11 +124,8 @@ impl<'a> LastUses<'a> {
 }
 
 /// Describes the nodes whose downloads up to this time are not known.
-fn awaited(missing: &[MissingNode], planned_at: OffsetDateTime) -> Vec<String> {
-    let is_behind = |node: &&MissingNode| {
-        let until = node.known_until.as_deref();
-        until.and_then(|time| OffsetDateTime::parse(time, &Rfc3339).ok()) < Some(planned_at)
-    };
+fn awaited(missing: &[MissingNode], planned_at: Timestamp) -> Vec<String> {
+    let is_behind = |node: &&MissingNode| node.known_until < Some(planned_at);
     let describe = |it: &MissingNode| {
         let reason = if it.has_older_release { "older than 0.4.0" } else { "no answer" };
         format!("node {} ({reason})", it.node)
@@ -152,14 +142,14 @@ mod tests {
         let node = |node, has_older_release, known_until: Option<&str>| MissingNode {
             node,
             has_older_release,
-            known_until: known_until.map(str::to_owned),
+            known_until: known_until.map(|time| time.parse().unwrap()),
         };
         let missing = [
             node(1, false, None),
             node(2, true, Some("2026-11-21T12:00:00Z")),
             node(3, true, Some("2026-11-21T12:00:01Z")),
         ];
-        let planned_at = time::macros::datetime!(2026-11-21 12:00:00.5 UTC);
+        let planned_at = "2026-11-21T12:00:00.5Z".parse().unwrap();
         assert_eq!(
             awaited(&missing, planned_at),
             ["node 1 (no answer)", "node 2 (older than 0.4.0)"]

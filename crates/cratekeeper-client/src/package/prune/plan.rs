@@ -1,10 +1,9 @@
 //! The plan for a package, as the command shows it.
 
 use cratekeeper_api::Package;
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_domain::{Day, Format, PackageId, Timestamp};
 use cratekeeper_formats::retention::prune::Verdict;
-use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts, date};
+use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use serde_json::{Value, json};
 
 use super::rule::Rule;
@@ -41,7 +40,7 @@ impl Plan {
     fn new(package: &Package, rule: &Rule) -> anyhow::Result<Plan> {
         let id = PackageId::parse(&package.id)?;
         let releases = listing::releases(package)?;
-        let verdicts = rule.with(&package.downloads)?.plan(&id, &releases);
+        let verdicts = rule.with(&package.downloads).plan(&id, &releases);
         Ok(Plan { id, position: package.position, releases, verdicts })
     }
 
@@ -50,15 +49,16 @@ impl Plan {
     }
 
     /// Returns the date of the last download. For an image, that includes its parts.
-    pub(super) fn downloaded_on(&self, verdict: &Verdict) -> Option<String> {
+    pub(super) fn downloaded_on(&self, verdict: &Verdict) -> Option<Day> {
         let is_image = self.id.format() == Format::Image;
         let counted = verdict.together.iter().filter(|at| is_image || **at == verdict.release);
-        counted.filter_map(|at| self.releases[*at].downloaded_on).max().map(date)
+        counted.filter_map(|at| self.releases[*at].downloaded_on).max().map(Day)
     }
 
     pub(super) fn to_json(&self, verdict: &Verdict) -> Value {
         let release = &self.releases[verdict.release];
-        let (id, name, time) = (self.id.as_str(), &release.name, rfc3339(release.published_at_ms));
+        let (id, name, time) =
+            (self.id.as_str(), &release.name, Timestamp(release.published_at_ms));
         let mut row = match self.id.format() {
             Format::Image => {
                 json!({ "package": id, "digest": name, "tags": release.tag_names(), "pushed_at": time })
@@ -79,7 +79,7 @@ pub(super) fn show(rows: &[(&Plan, &Verdict)], is_image: bool) {
             plan.id.to_string(),
             commas(&release.tag_names()),
             release.name.chars().take(chars).collect(),
-            rfc3339(release.published_at_ms),
+            Timestamp(release.published_at_ms).to_string(),
             or_dash(plan.downloaded_on(verdict)),
             verdict.stays.as_ref().map_or("goes".to_owned(), |reason| format!("stays: {reason}")),
         ]
@@ -102,12 +102,9 @@ mod tests {
 
     /// A manifest that was pushed in November. `pushed` is the day.
     fn manifest(digest: &str, tags: &[&str], pushed: u8, pulled: Option<&str>) -> Manifest {
-        let time = format!("2026-11-{pushed:02}T12:00:00Z");
-        let tags = tags.iter().map(|tag| ImageTag {
-            name: (*tag).to_owned(),
-            set_by: None,
-            set_at: time.clone(),
-        });
+        let time: Timestamp = format!("2026-11-{pushed:02}T12:00:00Z").parse().unwrap();
+        let tags =
+            tags.iter().map(|tag| ImageTag { name: (*tag).to_owned(), set_by: None, set_at: time });
         Manifest {
             digest: digest.to_owned(),
             media_type: String::new(),
@@ -119,11 +116,11 @@ mod tests {
             subject: None,
             referrers: Vec::new(),
             pushed_by: None,
-            pushed_at: time.clone(),
+            pushed_at: time,
             restored_at: None,
             downloads: 0,
             pipeline_downloads: 0,
-            downloaded_on: pulled.map(str::to_owned),
+            downloaded_on: pulled.map(|day| day.parse().unwrap()),
         }
     }
 
@@ -218,7 +215,7 @@ mod tests {
 
     fn described(line: &str, releases: &[Value], complete_since: Option<&str>) -> String {
         let mut answer = json!({
-            "id": line.split(' ').next(), "owners": [], "trustpub_only": false, "created_at": "", "manifests": [],
+            "id": line.split(' ').next(), "owners": [], "trustpub_only": false, "created_at": "2026-01-01T12:00:00Z", "manifests": [],
             "dist_tags": { "next": "2.0.0-tagged" },
             "downloads": { "today": "2026-12-31", "complete_since": complete_since, "days": [] },
         });

@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use cratekeeper_api::{ClusterStatus, Package, Removal};
-use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::{Feature, Format, Mark};
+use cratekeeper_domain::{Day, Feature, Format, Mark, Timestamp};
+use cratekeeper_formats::retention::ReleaseFacts;
 use cratekeeper_formats::retention::prune::Verdict;
-use cratekeeper_formats::retention::{ReleaseFacts, date};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
@@ -24,8 +23,13 @@ const NEEDS_ADMIN: &str =
 /// The history keeps it, and some clients show it.
 const REASON: &str = "old prerelease, removed by `cratekeeper package prune`";
 /// Each publish to the package makes an attempt fail, and so can an upgrade of the registry.
-const RETRY: Retry =
-    Retry { attempts_max: 10, delay: Duration::from_secs(1), is_temporary: can_succeed };
+const RETRY: Retry = Retry {
+    attempts_max: 10,
+    delay: Duration::from_secs(1),
+    is_temporary: |error| {
+        error.is::<TryAgain>() || is_rejected(error, &[StatusCode::PRECONDITION_FAILED])
+    },
+};
 
 pub(super) struct Removals<'a> {
     pub(super) api: &'a Api,
@@ -85,9 +89,6 @@ impl Removals<'_> {
     }
 
     async fn remove_versions(&mut self, plan: &Plan) -> anyhow::Result<()> {
-        let can_succeed = |error: &anyhow::Error| {
-            error.is::<TryAgain>() || status(error) == Some(StatusCode::PRECONDITION_FAILED)
-        };
         let mut current = plan.clone();
         for verdict in plan.going() {
             let version = &plan.releases[verdict.release];
@@ -127,8 +128,8 @@ impl Removals<'_> {
             return Ok(true);
         }
         if !plan.going().any(|it| plan.releases[it.release].name == planned.name)
-            || known.updated_at.as_deref().and_then(parse_rfc3339) != Some(planned.published_at_ms)
-            || known.downloaded_on > planned.downloaded_on.map(date)
+            || known.updated_at != Some(Timestamp(planned.published_at_ms))
+            || known.downloaded_on > planned.downloaded_on.map(Day)
         {
             return Ok(false);
         }

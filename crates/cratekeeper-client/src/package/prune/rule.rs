@@ -1,13 +1,11 @@
 //! The options that say what stays.
 
-use anyhow::Context;
 use clap::{ArgGroup, Args};
 use cratekeeper_api::Downloads;
 use cratekeeper_formats::retention::prune::PruneRule;
 use time::Duration;
 
 use crate::expiry::duration;
-use crate::package::listing::day;
 
 /// The registry keeps records of 90 days. The first one may begin in the middle of a day, and the last one is not over.
 const UNPULLED_DAYS_MAX: i64 = 88;
@@ -31,17 +29,17 @@ pub(super) struct Rule {
 
 impl Rule {
     /// Adds the registry's date, and what it knows about downloads.
-    pub(super) fn with(&self, downloads: &Downloads) -> anyhow::Result<PruneRule<'_>> {
-        let today = day(&downloads.today).context("the registry returned no date")?;
+    pub(super) fn with(&self, downloads: &Downloads) -> PruneRule<'_> {
+        let today = downloads.today.0;
         let days_ago = |days| today.saturating_sub(u32::try_from(days).unwrap_or(u32::MAX));
-        Ok(PruneRule {
+        PruneRule {
             tags: &self.tags,
             untagged: self.untagged,
             keep: self.keep,
             used_since: self.unpulled.map(days_ago),
             today,
-            known_since: downloads.complete_since.as_deref().map(day).transpose()?,
-        })
+            known_since: downloads.complete_since.map(|day| day.0),
+        }
     }
 }
 

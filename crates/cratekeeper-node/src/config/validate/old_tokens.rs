@@ -4,8 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
-use cratekeeper_base::timestamp::parse_rfc3339;
 use cratekeeper_client::http_client_trusting;
+use cratekeeper_domain::Day;
 use cratekeeper_services::app::HttpSettings;
 use cratekeeper_services::listen::host_in;
 use cratekeeper_services::old_tokens::{OldRegistry, OldTokens};
@@ -34,12 +34,11 @@ pub(super) fn settings(
         !http.old_addresses.is_empty(),
         "old tokens only read at old addresses. Set registry.old_addresses, or remove [old_tokens]."
     );
-    let last_ms = parse_rfc3339(&format!("{last_day}T23:59:59.999Z"))
-        .ok_or_else(|| invalid("day", last_day, EXPECTED_DAY, DAY_KEY))?;
+    let day: Day = last_day.parse().map_err(|_| invalid("day", last_day, EXPECTED_DAY, DAY_KEY))?;
     let url = check_url(text, http)?;
     let ca_file = keys.ca_file.as_ref().map(Path::new);
     let client = http_client_trusting(&url, ca_file).context("old_tokens.ca_file")?;
-    let tokens = OldTokens::new(OldRegistry::new(client, url), last_day.clone(), last_ms);
+    let tokens = OldTokens::new(OldRegistry::new(client, url), last_day.clone(), day.end().ms());
     Ok(Some(Arc::new(tokens)))
 }
 

@@ -1,6 +1,7 @@
 //! Compares each file that the old registry lists with the one here.
 
 use cratekeeper_api::PackageFile;
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Mark, PackageId};
 use serde::Serialize;
 
@@ -10,7 +11,6 @@ use crate::client::Api;
 use crate::import::packages::problem::{Kind, Problem};
 use crate::import::progress::each;
 use crate::import::sources::{DownloadError, OldFile};
-use crate::print::counted;
 
 /// Numbers of files without a difference, by what was compared.
 #[derive(Debug, Default, Clone, Copy, Serialize)]

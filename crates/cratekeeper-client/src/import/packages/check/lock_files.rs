@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use cratekeeper_domain::PackageId;
+use cratekeeper_domain::words::counted;
 use cratekeeper_formats::import;
 use cratekeeper_formats::lock_file::Pin;
 
 use crate::import::packages::problem::{Kind, Problem};
 use crate::lock_file::read_by_name;
-use crate::print::{counted, note};
+use crate::print::note;
 
 /// Maximum number of lock files that a problem names.
 const NAMED_MAX: usize = 5;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, bail, ensure};
+use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Format, PackageId};
 use cratekeeper_formats::import;
 use cratekeeper_formats::lock_file::{Origin, Pin};
@@ -21,7 +22,7 @@ use crate::client::in_time;
 use crate::import::packages::here::Here;
 use crate::import::packages::problem::{Kind, Problem};
 use crate::import::progress::each;
-use crate::print::{grouped, note};
+use crate::print::note;
 
 #[derive(Default)]
 pub(super) struct Downloads {

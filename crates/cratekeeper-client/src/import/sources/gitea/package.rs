@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_domain::{Format, PackageId, parse_rfc3339};
 use cratekeeper_formats::public::Algorithm;
 use serde::Deserialize;
 use url::Url;

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_domain::{Format, PackageId, Timestamp};
 use percent_encoding::percent_decode_str;
-use time::{Date, OffsetDateTime};
 use url::Url;
 
 use crate::import::sources::paging::each;
@@ -154,11 +153,8 @@ impl RepositoryFile {
         row.bytes = row.bytes.or(self.bytes);
         row.published_ms = row.published_ms.or(self.created_ms);
         row.published_by = self.created_by.clone().or(row.published_by.take());
-        row.used_on = self.used_ms.and_then(day);
+        row.used_on = self.used_ms.map(|ms| Timestamp(ms).day());
     }
 }
 
-fn day(time_ms: u64) -> Option<Date> {
-    let time = OffsetDateTime::from_unix_timestamp(i64::try_from(time_ms / 1000).ok()?);
-    Some(time.ok()?.date())
-}
+

@@ -2,8 +2,7 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_domain::{Format, PackageId, parse_rfc3339};
 use cratekeeper_formats::public::Algorithm;
 use serde_json::Value;
 use url::Url;
