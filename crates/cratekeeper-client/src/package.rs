@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 
 use super::Output;
 use super::print::{self, commas, line, or_dash, table};
-use crate::client::{Api, Call, parse, rows};
+use crate::client::{Api, Call, TryAgain, parse, rows};
 
 /// Number of packages in one answer of the registry, and of such answers for one search.
 const PACKAGES_PER_PAGE: usize = 100;
@@ -143,8 +143,18 @@ async fn execute(command: PackageCommand, api: &Api, output: Output) -> anyhow::
         PackageCommand::Show { package, reference } => {
             let is_one = reference.is_some();
             let only = reference.map(|reference| ("reference", reference));
-            let query = only.into_iter().chain([("deletions", "true".to_owned())]);
-            let found = read(&package, query, api).await?;
+            let query = only.iter().cloned().chain([("deletions", "true".to_owned())]);
+            let found = match read(&package, query, api).await {
+                // After an upgrade, a node needs a while to find the marks.
+                Err(error) if error.is::<TryAgain>() => {
+                    let without_marks = read(&package, only, api).await?;
+                    print::note(
+                        "warning: cannot tell yet which versions are marked for deletion; try again in a moment",
+                    );
+                    without_marks
+                }
+                answer => answer?,
+            };
             print::answer_as(output, &found, |found| show(found, is_one))
         }
         PackageCommand::History { package, tag, limit } => {
