@@ -279,7 +279,7 @@ impl Node {
     /// Returns the error if a flush or compaction of one of the stores has failed. Also records the error if it is corruption.
     pub(crate) fn meet_background_errors(&self) -> io::Result<()> {
         let live = self.state.live();
-        background_error(live.raw()).inspect_err(|error| live.met().note(error))?;
+        background_error(live.raw()).inspect_err(|error| live.corruption().note(error))?;
         match self.log_database() {
             Some(log) => background_error(&log).inspect_err(|error| self.log_damage.note(error)),
             None => Ok(()),

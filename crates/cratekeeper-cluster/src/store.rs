@@ -3,6 +3,8 @@
 pub(crate) mod administrators;
 mod append;
 mod crate_package;
+mod crate_rows;
+mod credential_rows;
 mod current_policy;
 mod current_stream;
 mod database;
@@ -27,6 +29,7 @@ pub(crate) mod memory;
 mod moment;
 mod named_objects;
 pub(crate) mod neighbors;
+mod origin;
 mod package_queries;
 mod package_rows;
 pub(crate) mod package_search;

@@ -65,7 +65,7 @@ impl Node {
         let live = self.state.live();
         for family in Family::ALL {
             read_family(live.raw(), family.name(), &mut pace)
-                .inspect_err(|error| live.met().note(error))?;
+                .inspect_err(|error| live.corruption().note(error))?;
         }
         let newest = self.member().and_then(|member| member.snapshots.newest_directory());
         if let Some(snapshot) = newest {

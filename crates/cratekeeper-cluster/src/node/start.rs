@@ -126,7 +126,7 @@ impl Node {
             options,
             file,
             state: Arc::new(stores.state),
-            log_damage: stores.log.met(),
+            log_damage: stores.log.corruption(),
             log_database: stores.log.database(),
             log: Mutex::new(Some(stores.log)),
             member: OnceLock::new(),

@@ -45,7 +45,7 @@ struct Inner {
     flusher: Flusher,
     writes: PendingWrites,
     tail: Mutex<Tail>,
-    met: FirstCorruption,
+    corruption: FirstCorruption,
 }
 
 impl LogStore {
@@ -79,14 +79,14 @@ impl LogStore {
                 flusher,
                 writes,
                 tail: Mutex::new(tail),
-                met: FirstCorruption::default(),
+                corruption: FirstCorruption::default(),
             }),
         })
     }
 
     /// Contains the first corruption that was found while the log was read.
-    pub(crate) fn met(&self) -> FirstCorruption {
-        self.inner.met.clone()
+    pub(crate) fn corruption(&self) -> FirstCorruption {
+        self.inner.corruption.clone()
     }
 
     pub(crate) fn writes(&self) -> PendingWrites {
@@ -155,7 +155,7 @@ impl LogStore {
     /// Returns the entries in `[start, end)`: at least one if there is any, then as many as fit into `bytes_max`.
     pub(crate) fn read(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {
         let read = self.read_checked(start, end, bytes_max);
-        read.inspect_err(|error| self.inner.met.note(error))
+        read.inspect_err(|error| self.inner.corruption.note(error))
     }
 
     fn read_checked(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {

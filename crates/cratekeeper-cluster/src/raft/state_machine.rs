@@ -1,6 +1,5 @@
 //! openraft's state machine, on top of the state store. Each batch of entries becomes one `WriteBatch` with the events, the projections,
-//! the last applied ID and the membership. Callers are answered only after it is written (openraft `RaftStateMachine`; replication rules of
-//! the design).
+//! the last applied ID and the membership. Callers are answered only after it is written.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -31,8 +30,8 @@ use crate::simulated_disk::{DiskWork, wait_while_hung};
 use crate::snapshot::Snapshot;
 use crate::snapshot::{SnapshotBuilder, SnapshotDirectory, Snapshots};
 use crate::store::{
-    AppendOutcome, Family, META_APPLIED, META_MEMBERSHIP, StagedWrites, State, StorageError,
-    append, catch_defect, removed_node,
+    AppendOutcome, Family, META_APPLIED, META_MEMBERSHIP, Progress, StagedWrites, State,
+    StorageError, append, catch_defect, removed_node,
 };
 
 /// One write holds at most this many entries and roughly this many bytes of proposals.
@@ -74,36 +73,39 @@ impl StateMachine {
     }
 
     fn apply_batch(&self, batch: Vec<(Entry, Option<Responder>)>) -> Result<(), StorageError> {
+        let Some(last) = batch.last().map(|(entry, _)| entry.log_id) else { return Ok(()) };
         let started = Instant::now();
+
         let live = self.state.live();
         let writing = self.state.writing.lock();
         let hot_rows = &self.state.hot_rows;
         hot_rows.follow_generation(&live);
-        let mut staged = StagedWrites::new(&live).keeping(hot_rows);
+        let mut staged = StagedWrites::new(&live).cached_in(hot_rows);
         let mut head = live.head()?;
-        let mut touched = Touched::default();
+
+        let mut changes = BatchChanges::default();
         let mut answers = Vec::with_capacity(batch.len());
-        let mut last: Option<LogId> = None;
-        let mut kinds: BTreeMap<String, u64> = BTreeMap::new();
-        let entries = batch.len();
         for (entry, responder) in batch {
-            last = Some(entry.log_id);
-            let applying = || apply_entry(&mut staged, &mut head, &mut touched, &mut kinds, &entry);
+            let applying = || apply_entry(&mut staged, &mut head, &mut changes, &entry);
             let answer =
                 catch_defect(applying).map_err(|error| with_advice(error, entry.log_id))?;
             answers.push((responder, answer));
         }
-        let Some(last) = last else { return Ok(()) };
+
+        // This is a part of the same write, so that no entry is skipped or applied twice after a crash.
         let applied = convert::log_id_to_pb(&last).encode_to_vec();
         staged.put(Family::Meta, META_APPLIED, applied);
         point!("apply-before-write");
         staged.write()?;
         drop(writing);
         point!("apply-written");
-        self.state.wrote(&touched.streams)?;
-        self.state.upstream_files.forget_licensed(&touched.licensed);
-        self.state.advance(crate::store::Progress { applied: last.index, sequence: head.sequence });
-        measure(started, entries, kinds);
+
+        // The caches come first: whoever learns of the progress must not read older data from them.
+        self.state.wrote(&changes.streams)?;
+        self.state.upstream_files.forget_licensed(&changes.licensed);
+        self.state.advance(Progress { applied: last.index, sequence: head.sequence });
+        measure(started, answers.len(), changes.events_by_kind);
+
         point!("apply-before-answers");
         for (responder, answer) in answers {
             if let Some(responder) = responder {
@@ -114,6 +116,7 @@ impl StateMachine {
     }
 }
 
+/// Every node stops at an entry that cannot be applied, so its error tells the operator how to recover.
 fn with_advice(error: StorageError, entry: LogId) -> StorageError {
     let StorageError::Defect(why) = error else { return error };
     StorageError::Defect(format!(
@@ -125,14 +128,15 @@ fn with_advice(error: StorageError, entry: LogId) -> StorageError {
 
 /// What a batch has changed.
 #[derive(Default)]
-struct Touched {
+struct BatchChanges {
     streams: BTreeSet<StreamId>,
     /// Mirrored crates for which a license was recorded. If something else has changed, too, their stream is in `streams`.
     licensed: BTreeSet<UpstreamCrateId>,
+    events_by_kind: BTreeMap<String, u64>,
 }
 
-impl Touched {
-    fn add(&mut self, stream: StreamId, kind: &str) {
+impl BatchChanges {
+    fn add(&mut self, stream: StreamId, kind: String) {
         match stream {
             StreamId::Upstream(krate) if kind == EventKind::LicenseRead.name() => {
                 self.licensed.insert(krate);
@@ -141,6 +145,7 @@ impl Touched {
                 self.streams.insert(stream);
             }
         }
+        *self.events_by_kind.entry(kind).or_default() += 1;
     }
 }
 
@@ -156,8 +161,8 @@ fn measure(started: Instant, entries: usize, kinds: BTreeMap<String, u64>) {
 fn apply_entry(
     staged: &mut StagedWrites<'_>,
     head: &mut Head,
-    touched: &mut Touched,
-    kinds: &mut BTreeMap<String, u64>,
+    changes: &mut BatchChanges,
+
     entry: &Entry,
 ) -> Result<ApplyOutcome, StorageError> {
     match &entry.payload {
@@ -179,16 +184,14 @@ fn apply_entry(
                 .events
                 .iter()
                 .filter_map(|event| {
-                    let stream = StreamId::parse(&event.stream).ok()?;
-                    Some((stream, event.kind.clone()))
+                    Some((StreamId::parse(&event.stream).ok()?, event.kind.clone()))
                 })
                 .collect();
             match append(staged, head, proposed)? {
                 AppendOutcome::Conflict => Ok(ApplyOutcome::Conflict),
                 AppendOutcome::Stored { sequence } => {
                     for (stream, kind) in events {
-                        touched.add(stream, &kind);
-                        *kinds.entry(kind).or_default() += 1;
+                        changes.add(stream, kind);
                     }
                     Ok(ApplyOutcome::Stored { sequence })
                 }
@@ -204,8 +207,7 @@ fn note_removed(staged: &mut StagedWrites<'_>, next: &Membership) -> Result<(), 
     else {
         return Ok(());
     };
-    let before = before.membership.unwrap_or_default();
-    for member in before.members {
+    for member in before.membership.unwrap_or_default().members {
         if next.get_node(&member.node).is_none() {
             staged.put(Family::Meta, &removed_node(member.node), Vec::new());
         }
@@ -249,8 +251,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             let _pending = self.writes.begin();
             #[cfg(feature = "simulation")]
             wait_while_hung(&self.snapshots.directory, DiskWork::Apply).await;
-            let applied = self.apply_batch(batch);
-            applied.inspect_err(|error| self.state.note(error))?;
+            self.apply_batch(batch).inspect_err(|error| self.state.note(error))?;
         }
         Ok(())
     }
@@ -280,9 +281,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         snapshot: SnapshotDirectory,
     ) -> Result<(), io::Error> {
         let (snapshots, state, meta) = (self.snapshots.clone(), self.state.clone(), meta.clone());
-        let installing = spawn_blocking(move || snapshots.install(&state, &meta, snapshot));
-        let installed = installing.await.map_err(io::Error::other)?;
-        installed.inspect_err(|error| self.state.note(error))?;
+        spawn_blocking(move || snapshots.install(&state, &meta, snapshot))
+            .await?
+            .inspect_err(|error| self.state.note(error))?;
         Ok(())
     }
 

@@ -5,7 +5,8 @@ use cratekeeper_domain::{AccountEvent, Event, Login, Role, StreamId};
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, META_ADMINISTRATORS, administrator};
-use super::followers::{Follower, Origin};
+use super::followers::Follower;
+use super::origin::Origin;
 use super::staged::StagedWrites;
 use super::values::stored;
 

@@ -5,12 +5,11 @@ use std::collections::BTreeMap;
 use cratekeeper_domain::{
     Krate, Login, Mark, Package, PackageFile, PackageVersion, PublishedFile, Version,
 };
-use cratekeeper_wire::pb::state::{CrateRow, VersionRow};
+use cratekeeper_wire::pb::state::VersionRow;
 
 use super::database::Database;
 use super::error::StorageError;
-use super::families::Family;
-use super::queries::version_rows;
+use super::queries::{crate_row, version_rows};
 use super::values::{checksum_of, stored, unless_empty};
 
 /// `position` is that of the newest event in `krate`.
@@ -20,8 +19,7 @@ pub(crate) fn crate_as_package(
     position: u64,
 ) -> Result<Option<Package>, StorageError> {
     let name = krate.name.canonical();
-    let key = name.as_str().as_bytes();
-    let Some(row) = database.get_message::<CrateRow>(Family::Crates, key)? else {
+    let Some(row) = crate_row(database, name.as_str())? else {
         return Ok(None);
     };
     let mut versions = BTreeMap::new();

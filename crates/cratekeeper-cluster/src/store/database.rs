@@ -68,7 +68,7 @@ pub(crate) type Row = (Box<[u8]>, Box<[u8]>);
 pub(crate) struct Database {
     db: DB,
     path: PathBuf,
-    met: FirstCorruption,
+    corruption: FirstCorruption,
 }
 
 impl Database {
@@ -124,7 +124,8 @@ impl Database {
             Family::ALL.map(|family| ColumnFamilyDescriptor::new(family.name(), options(family)));
         let db = DB::open_cf_descriptors(&database_options(), path, families)
             .map_err(|error| opening_error(path, error))?;
-        let database = Database { db, path: path.to_owned(), met: FirstCorruption::default() };
+        let database =
+            Database { db, path: path.to_owned(), corruption: FirstCorruption::default() };
         database.check_format()?;
         if database.format()? == 0 {
             let meta = database.family(Family::Meta)?;
@@ -230,12 +231,12 @@ impl Database {
             .map(|family| ColumnFamilyDescriptor::new(family.name(), family_options(*family)));
         let db = DB::open_cf_descriptors_read_only(&options, path, descriptors, false)
             .map_err(reading_error)?;
-        Ok(Database { db, path: path.to_owned(), met: FirstCorruption::default() })
+        Ok(Database { db, path: path.to_owned(), corruption: FirstCorruption::default() })
     }
 
     /// Contains the first corruption that was found while the database was read.
-    pub(crate) fn met(&self) -> &FirstCorruption {
-        &self.met
+    pub(crate) fn corruption(&self) -> &FirstCorruption {
+        &self.corruption
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -254,7 +255,7 @@ impl Database {
 
     pub(crate) fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         let found = self.db.get_cf(self.family(family)?, key);
-        Ok(found.inspect_err(|error| self.met.note(error))?)
+        Ok(found.inspect_err(|error| self.corruption.note(error))?)
     }
 
     pub(crate) fn get_message<M: Message + Default>(
@@ -299,7 +300,7 @@ impl Database {
         let iterator = self.db.iterator_cf_opt(self.family(family)?, options, mode);
         Ok(iterator
             .take_while(move |item| item.as_ref().map_or(true, |(key, _)| key.starts_with(prefix)))
-            .map(|item| Ok(item.inspect_err(|error| self.met.note(error))?)))
+            .map(|item| Ok(item.inspect_err(|error| self.corruption.note(error))?)))
     }
 
     /// Returns the rows whose keys begin with `prefix`, as of one point in time and without copying them.

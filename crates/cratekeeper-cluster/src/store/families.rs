@@ -123,8 +123,7 @@ impl Family {
 
     /// Returns whether the row with this key is in [`Family::DERIVED`].
     pub(crate) fn is_derived(self, key: &[u8]) -> bool {
-        let mut derived = Family::DERIVED.iter();
-        derived.any(|(family, prefix)| *family == self && key.starts_with(prefix))
+        Family::DERIVED.iter().any(|(family, prefix)| *family == self && key.starts_with(prefix))
     }
 
     pub(crate) fn name(self) -> &'static str {

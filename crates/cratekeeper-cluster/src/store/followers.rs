@@ -1,28 +1,18 @@
 //! Rows that older releases do not have, although they store the events for them. Such rows are updated in the same batch that stores an event,
 //! and catch up in the background with the events that were stored without them.
 
-use cratekeeper_domain::{Event, Login, SessionId, StreamId};
+use cratekeeper_domain::{Event, StreamId};
 
 use super::database::Database;
 use super::error::StorageError;
 use super::families::Family;
 use super::history::records;
+use super::origin::Origin;
 use super::staged::StagedWrites;
 use super::values::recorded;
 
 /// Size of the records that `catch_up` reads for one write. Apply waits for that write, so it must take only some milliseconds.
 const BATCH_BYTES: usize = 64 << 10;
-
-/// The place of an event in the history, and who caused it when.
-pub(super) struct Origin<'a> {
-    pub(super) sequence: u64,
-    pub(super) position: u64,
-    pub(super) time_ms: u64,
-    /// Empty if the cluster itself did.
-    pub(super) login: &'a str,
-    /// Empty if the author used a token.
-    pub(super) session: &'a str,
-}
 
 type Projection =
     fn(&mut StagedWrites<'_>, &StreamId, &Event, &Origin<'_>) -> Result<(), StorageError>;
@@ -51,8 +41,7 @@ impl Follower {
         }
 
         (self.project)(staged, stream, event, origin)?;
-        let sequence = origin.sequence.to_be_bytes().to_vec();
-        staged.put(Family::Meta, self.cursor, sequence);
+        staged.put(Family::Meta, self.cursor, origin.sequence.to_be_bytes().to_vec());
         Ok(())
     }
 
@@ -75,14 +64,7 @@ impl Follower {
 
         for record in records(database, after, newest, bytes)? {
             let next = recorded(&record)?;
-            let origin = Origin {
-                sequence: next.sequence,
-                position: next.position,
-                time_ms: next.time_ms,
-                login: next.actor.login.as_ref().map_or("", Login::as_str),
-                session: next.actor.session.as_ref().map_or("", SessionId::as_str),
-            };
-            self.follow(&mut staged, &next.stream, &next.event, &origin)?;
+            self.follow(&mut staged, &next.stream, &next.event, &Origin::from(&next))?;
         }
         staged.write()?;
         Ok(true)

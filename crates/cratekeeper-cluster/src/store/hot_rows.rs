@@ -100,7 +100,7 @@ mod tests {
 
     /// Writes one row through the cache, as apply does.
     fn write(live: &Generation, hot: &HotRows, key: &[u8], row: Option<Vec<u8>>) {
-        let mut staged = StagedWrites::new(live).keeping(hot);
+        let mut staged = StagedWrites::new(live).cached_in(hot);
         match row {
             Some(row) => staged.put(Family::Lines, key, row),
             None => staged.delete(Family::Lines, key),

@@ -10,7 +10,6 @@ use cratekeeper_domain::{
 use cratekeeper_wire::pb::state::{ImageBlobRow, ImageManifestRow, ImageRetiredRow, ImageTagRow};
 use prost::Message;
 
-use super::append::Place;
 use super::error::StorageError;
 use super::families::{
     Family, image_blob, image_expired, image_manifest, image_missing, image_referrer,
@@ -18,6 +17,7 @@ use super::families::{
 };
 use super::image_blocks::{add_block, remove_block};
 use super::image_queries::{digest_of, with_push};
+use super::origin::Origin;
 use super::package_values::retirement_row;
 use super::staged::StagedWrites;
 use super::tag_order::{add_tag, insert_tag, take_tag};
@@ -26,7 +26,7 @@ pub(super) fn project_image(
     staged: &mut StagedWrites<'_>,
     image: &ImageName,
     event: &ImageEvent,
-    place: &Place<'_>,
+    origin: &Origin<'_>,
 ) -> Result<(), StorageError> {
     match event {
         ImageEvent::BlobAdded { digest, bytes, object } => {
@@ -36,18 +36,18 @@ pub(super) fn project_image(
                 object: id_bytes(object),
                 bytes: *bytes,
                 manifests: known.map_or(0, |known| known.manifests),
-                unused_since_ms: place.time_ms,
+                unused_since_ms: origin.time_ms,
             };
             put(staged, &key, &row);
             Ok(())
         }
-        ImageEvent::ManifestPushed { manifest } => push_manifest(staged, image, manifest, place),
-        ImageEvent::TagSet { tag, digest } => set_tag(staged, image, tag, digest, place),
+        ImageEvent::ManifestPushed { manifest } => push_manifest(staged, image, manifest, origin),
+        ImageEvent::TagSet { tag, digest } => set_tag(staged, image, tag, digest, origin),
         ImageEvent::TagRemoved { tag, digest } => remove_tag(staged, image, tag, digest),
         ImageEvent::ManifestRetired { digest, tags, rule, restorable_until_ms } => {
             let retirement = Retirement {
                 rule: rule.clone(),
-                retired_at_ms: place.time_ms,
+                retired_at_ms: origin.time_ms,
                 restorable_until_ms: *restorable_until_ms,
                 mark: Mark::Usable,
                 message: String::new(),
@@ -55,16 +55,16 @@ pub(super) fn project_image(
             retire_manifest(staged, image, digest, tags, &retirement)
         }
         ImageEvent::ManifestRestored { digest, tags } => {
-            restore_manifest(staged, image, digest, tags, place)
+            restore_manifest(staged, image, digest, tags, origin)
         }
         ImageEvent::ManifestExpired { digest } => {
             let (row, manifest) = take_retired(staged, image, digest)?;
             put(staged, &image_expired(image, digest), &row);
-            count_blobs(staged, image, &manifest, place, -1)
+            count_blobs(staged, image, &manifest, origin, -1)
         }
-        ImageEvent::ManifestRemoved { digest } => remove_manifest(staged, image, digest, place),
+        ImageEvent::ManifestRemoved { digest } => remove_manifest(staged, image, digest, origin),
         ImageEvent::ManifestBlocked { digest, .. } => {
-            add_block(staged, image, digest, place.sequence)
+            add_block(staged, image, digest, origin.sequence)
         }
         ImageEvent::ManifestUnblocked { digest } => remove_block(staged, image, digest),
         ImageEvent::BlobsRemoved { digests } => {
@@ -80,7 +80,7 @@ fn push_manifest(
     staged: &mut StagedWrites<'_>,
     image: &ImageName,
     manifest: &ImageManifest,
-    place: &Place<'_>,
+    origin: &Origin<'_>,
 ) -> Result<(), StorageError> {
     let key = image_manifest(image, manifest.digest);
     let known: Option<ImageManifestRow> = staged.get_message(Family::Meta, &key)?;
@@ -94,7 +94,7 @@ fn push_manifest(
     };
     let row = ImageManifestRow {
         object: id_bytes(&manifest.object),
-        sequence: place.sequence,
+        sequence: origin.sequence,
         restored_at_ms: known.as_ref().and_then(|known| known.restored_at_ms),
         indexes: match known {
             Some(known) => known.indexes,
@@ -116,7 +116,7 @@ fn push_manifest(
         staged.delete(Family::Meta, &expired);
     }
     count_platforms(staged, image, &added, 1)?;
-    count_blobs(staged, image, &added, place, 1)
+    count_blobs(staged, image, &added, origin, 1)
 }
 
 /// Returns how many indexes name a manifest that the image lacks, and removes the row with this number.
@@ -146,13 +146,13 @@ fn remove_manifest(
     staged: &mut StagedWrites<'_>,
     image: &ImageName,
     digest: &ContentDigest,
-    place: &Place<'_>,
+    origin: &Origin<'_>,
 ) -> Result<(), StorageError> {
     let manifest = match staged.get(Family::Meta, &image_retired(image, digest))? {
         Some(_) => take_retired(staged, image, digest)?.1,
         None => take_manifest(staged, image, digest)?.1,
     };
-    count_blobs(staged, image, &manifest, place, -1)
+    count_blobs(staged, image, &manifest, origin, -1)
 }
 
 /// Removes the rows through which clients find a manifest. Its blobs still count it.
@@ -213,11 +213,11 @@ fn restore_manifest(
     image: &ImageName,
     digest: &ContentDigest,
     tags: &[Tag],
-    place: &Place<'_>,
+    origin: &Origin<'_>,
 ) -> Result<(), StorageError> {
     let manifest_key = image_manifest(image, digest);
     if let Some(mut marked) = staged.get_message::<ImageManifestRow>(Family::Meta, &manifest_key)? {
-        marked.restored_at_ms = Some(place.time_ms);
+        marked.restored_at_ms = Some(origin.time_ms);
         put(staged, &manifest_key, &marked);
         return Ok(());
     }
@@ -227,7 +227,7 @@ fn restore_manifest(
         object: retired.object,
         sequence: retired.sequence,
         indexes: take_missing(staged, image, digest)?,
-        restored_at_ms: Some(place.time_ms),
+        restored_at_ms: Some(origin.time_ms),
     };
     put(staged, &manifest_key, &row);
     if let Some(subject) = &manifest.subject {
@@ -299,14 +299,14 @@ fn count_blobs(
     staged: &mut StagedWrites<'_>,
     image: &ImageName,
     manifest: &ImageManifest,
-    place: &Place<'_>,
+    origin: &Origin<'_>,
     change: i64,
 ) -> Result<(), StorageError> {
     for part in manifest.blobs() {
         let key = image_blob(part, image);
         let mut row: ImageBlobRow = existing(staged, &key)?;
         row.manifests = counted(row.manifests, change, image, part)?;
-        row.unused_since_ms = place.time_ms;
+        row.unused_since_ms = origin.time_ms;
         put(staged, &key, &row);
     }
     Ok(())
@@ -317,7 +317,7 @@ fn set_tag(
     image: &ImageName,
     tag: &Tag,
     digest: &ContentDigest,
-    place: &Place<'_>,
+    origin: &Origin<'_>,
 ) -> Result<(), StorageError> {
     let key = image_tag(image, tag);
     let before: Option<ImageTagRow> = staged.get_message(Family::Meta, &key)?;
@@ -326,9 +326,9 @@ fn set_tag(
     }
     let row = ImageTagRow {
         digest: Bytes::copy_from_slice(digest.as_bytes()),
-        set_at_ms: place.time_ms,
-        set_by: place.login.to_owned(),
-        set_in: place.session.to_owned(),
+        set_at_ms: origin.time_ms,
+        set_by: origin.login.to_owned(),
+        set_in: origin.session.to_owned(),
         removed: false,
     };
     put(staged, &key, &row);

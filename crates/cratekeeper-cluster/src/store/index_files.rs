@@ -4,12 +4,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use cratekeeper_base::SizedCache;
-use cratekeeper_wire::pb::state;
+use cratekeeper_domain::CanonicalName;
+use cratekeeper_wire::pb::state::CrateRow;
 
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, prefix};
 use super::generation::Generations;
+use super::moment::Moment;
+use super::queries::crate_row;
 use crate::api::IndexFile;
 
 /// The key is the canonical name.
@@ -31,19 +34,18 @@ impl IndexFiles {
         if let Some(file) = self.0.get(&canonical) {
             return Ok((file.lower_name == lower_name).then_some(file));
         }
-        let Some(file) = read(&generations.live(), &canonical)? else {
+
+        let Some(file) = read(&generations.live(), &canonical)?.map(Arc::new) else {
             return Ok(None);
         };
-        let file = Arc::new(file);
         self.insert(generations, canonical, &file)?;
         Ok((file.lower_name == lower_name).then_some(file))
     }
 
     /// Call this after the write that changed these crates, and before the change is reported to anyone.
-    pub(crate) fn forget<'a>(&self, canonical_names: impl IntoIterator<Item = &'a str>) {
-        let mut cached = self.0.lock();
-        for name in canonical_names {
-            cached.remove(name);
+    pub(crate) fn forget(&self, crates: &[&CanonicalName]) {
+        for name in crates {
+            self.0.remove(name.as_str());
         }
     }
 
@@ -60,10 +62,7 @@ impl IndexFiles {
         let mut cached = self.0.lock();
         // Since the file was read, a write or another generation may have removed this crate from the cache. Inserting the old file now
         // would keep it forever, so its position is compared with the current one.
-        let row = generations
-            .live()
-            .get_message::<state::CrateRow>(Family::Crates, canonical.as_bytes())?;
-        if row.is_some_and(|row| row.file_position == file.position) {
+        if file_position(&generations.live(), &canonical)? == Some(file.position) {
             cached.insert(canonical, file.clone(), weight(file));
         }
         Ok(())
@@ -75,35 +74,32 @@ fn weight(file: &IndexFile) -> usize {
     file.bytes.len() / 4 * 5
 }
 
+/// Returns the position of the last event that has changed the index file.
+fn file_position(database: &Database, canonical: &str) -> Result<Option<u64>, StorageError> {
+    Ok(crate_row(database, canonical)?.map(|row| row.file_position))
+}
+
 /// Reads row and lines as of one point in time. Otherwise an old file could get a new ETag.
 fn read(database: &Database, canonical: &str) -> Result<Option<IndexFile>, StorageError> {
-    loop {
-        let Some(row) =
-            database.get_message::<state::CrateRow>(Family::Crates, canonical.as_bytes())?
-        else {
-            return Ok(None);
-        };
-        let mut bytes = Vec::new();
-        let lines = prefix(canonical);
-        for item in database.scan(Family::Lines, &lines, &lines)? {
-            bytes.extend_from_slice(&item?.1);
-        }
-        let again =
-            database.get_message::<state::CrateRow>(Family::Crates, canonical.as_bytes())?;
-        if again.as_ref().map(|row| row.file_position) != Some(row.file_position) {
-            continue;
-        }
-        if row.lines == 0 {
-            return Ok(None);
-        }
-        let hash = hex::encode(row.file_leaf.get(..8).unwrap_or_default());
-        return Ok(Some(IndexFile {
-            lower_name: row.name.to_ascii_lowercase(),
-            // The buffer can be twice as large as its content.
-            bytes: Bytes::copy_from_slice(&bytes),
-            etag: format!("\"{}-{hash}\"", row.file_position),
-            position: row.file_position,
-            forms: Default::default(),
-        }));
-    }
+    let moment = Moment::now(database);
+    let krate = moment.message::<CrateRow>(Family::Crates, canonical.as_bytes())?;
+    let Some(row) = krate.filter(|row| row.lines > 0) else {
+        return Ok(None);
+    };
+
+    let mut bytes = Vec::new();
+    moment.visit(Family::Lines, &prefix(canonical), |_, line| {
+        bytes.extend_from_slice(line);
+        Ok(())
+    })?;
+
+    let hash = hex::encode(row.file_leaf.get(..8).unwrap_or_default());
+    Ok(Some(IndexFile {
+        lower_name: row.name.to_ascii_lowercase(),
+        // The buffer can be twice as large as its content.
+        bytes: Bytes::copy_from_slice(&bytes),
+        etag: format!("\"{}-{hash}\"", row.file_position),
+        position: row.file_position,
+        forms: Default::default(),
+    }))
 }

@@ -34,7 +34,7 @@ impl<'a> Moment<'a> {
     pub(super) fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         let handle = self.database.family(family)?;
         let found = self.snapshot.get_cf_opt(handle, key, self.options());
-        Ok(found.inspect_err(|error| self.database.met().note(error))?)
+        Ok(found.inspect_err(|error| self.database.corruption().note(error))?)
     }
 
     pub(super) fn message<M: Message + Default>(
@@ -42,14 +42,12 @@ impl<'a> Moment<'a> {
         family: Family,
         key: &[u8],
     ) -> Result<Option<M>, StorageError> {
-        let row = self.get(family, key)?;
-        row.map(|row| decode(family, &row)).transpose()
+        self.get(family, key)?.map(|row| decode(family, &row)).transpose()
     }
 
     /// Returns a position or a sequence. 0 if there is no such row.
     pub(super) fn number(&self, family: Family, key: &[u8]) -> Result<u64, StorageError> {
-        let row = self.get(family, key)?;
-        row.map_or(Ok(0), |row| number(family, &row))
+        self.get(family, key)?.map_or(Ok(0), |row| number(family, &row))
     }
 
     /// Calls `visit` for each row whose key begins with `prefix`, in order. It gets the rest of the key, and the value.
@@ -90,7 +88,6 @@ impl<'a> Moment<'a> {
             visit(&key[prefix.len()..], value)?;
             rows.next();
         }
-        let status = rows.status();
-        Ok(status.inspect_err(|error| self.database.met().note(error))?)
+        Ok(rows.status().inspect_err(|error| self.database.corruption().note(error))?)
     }
 }

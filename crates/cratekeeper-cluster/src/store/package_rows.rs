@@ -16,7 +16,8 @@ use super::families::{
     Family, META_PACKAGES, package_file, package_file_name, package_keep, package_retired,
     package_row, package_version,
 };
-use super::followers::{Follower, Origin};
+use super::followers::Follower;
+use super::origin::Origin;
 use super::package_values::{package_of, row_of, set_mark, version_of};
 use super::staged::StagedWrites;
 use super::values::recorded;

@@ -10,6 +10,7 @@ use super::error::StorageError;
 use super::families::{Family, numbered, prefix};
 use super::folded::{head, sequence_at};
 use super::history::event;
+use super::queries::crate_row;
 use super::values::decode;
 
 /// Returns the lines of the versions that were published until `time_ms`. Empty if there is no such crate.
@@ -19,7 +20,7 @@ pub(crate) fn read(
     time_ms: u64,
 ) -> Result<Vec<u8>, StorageError> {
     let canonical = lower_name.replace('-', "_");
-    let row = database.get_message::<state::CrateRow>(Family::Crates, canonical.as_bytes())?;
+    let row = crate_row(database, &canonical)?;
     // For cargo, names that match only in canonical form are different names.
     if row.is_none_or(|row| row.name.to_ascii_lowercase() != lower_name) {
         return Ok(Vec::new());

@@ -16,7 +16,8 @@ use super::families::{
     Family, META_PROJECTS, PROJECT_RELEASES, numbered, prefix, project_blob, project_issuer,
     project_release,
 };
-use super::followers::{Follower, Origin};
+use super::followers::Follower;
+use super::origin::Origin;
 use super::staged::StagedWrites;
 use super::values::{decode_into, number, recorded, stored};
 
@@ -168,7 +169,7 @@ pub(crate) fn visit_releases(
         rows.next();
     }
     let status = rows.status();
-    status.inspect_err(|error| database.met().note(error))?;
+    status.inspect_err(|error| database.corruption().note(error))?;
     Ok(true)
 }
 

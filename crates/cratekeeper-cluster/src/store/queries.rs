@@ -68,14 +68,18 @@ pub(crate) fn sessions(
     Ok(sessions)
 }
 
+pub(super) fn crate_row(
+    database: &Database,
+    canonical: &str,
+) -> Result<Option<state::CrateRow>, StorageError> {
+    database.get_message(Family::Crates, canonical.as_bytes())
+}
+
 pub(crate) fn crate_name(
     database: &Database,
     name: &CanonicalName,
 ) -> Result<Option<CrateName>, StorageError> {
-    match database.get_message::<state::CrateRow>(Family::Crates, name.as_str().as_bytes())? {
-        Some(row) => Ok(Some(stored(CrateName::parse(&row.name))?)),
-        None => Ok(None),
-    }
+    crate_row(database, name.as_str())?.map(|row| stored(CrateName::parse(&row.name))).transpose()
 }
 
 /// Returns whether a crate has a version that was not removed.
@@ -119,9 +123,7 @@ pub(crate) fn krate(
     name: &CanonicalName,
     folded: &StreamState,
 ) -> Result<Option<CrateSummary>, StorageError> {
-    let Some(row) =
-        database.get_message::<state::CrateRow>(Family::Crates, name.as_str().as_bytes())?
-    else {
+    let Some(row) = crate_row(database, name.as_str())? else {
         return Ok(None);
     };
     let StreamState::Crate(Some(krate)) = folded else {
@@ -166,9 +168,11 @@ pub(crate) fn position(database: &Database, stream: &StreamId) -> Result<u64, St
 }
 
 fn removals(krate: &Krate) -> BTreeMap<Version, String> {
-    let versions = krate.versions.values();
-    let removed = versions.filter_map(|it| Some((it.version.clone(), it.removal.clone()?)));
-    removed.collect()
+    krate
+        .versions
+        .values()
+        .filter_map(|it| Some((it.version.clone(), it.removal.clone()?)))
+        .collect()
 }
 
 pub(crate) fn version(
@@ -196,12 +200,9 @@ pub(crate) fn tarball(
     name: &CanonicalName,
     version: &Version,
 ) -> Result<Option<TarballEntry>, StorageError> {
-    let Some(row) = version_row(database, name, version)? else {
+    let Some(row) = version_row(database, name, version)?.filter(|row| !row.removed) else {
         return Ok(None);
     };
-    if row.removed {
-        return Ok(None);
-    }
     let Some(krate) = crate_name(database, name)? else {
         return Ok(None);
     };

@@ -13,8 +13,9 @@ use prost::Message;
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, META_MARKS, named, prefix};
-use super::followers::{Follower, Origin};
+use super::followers::Follower;
 use super::moment::Moment;
+use super::origin::Origin;
 use super::staged::StagedWrites;
 use super::values::{decode, number};
 

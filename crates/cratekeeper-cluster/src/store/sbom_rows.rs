@@ -9,11 +9,11 @@ use cratekeeper_wire::Wire;
 use cratekeeper_wire::pb::state::{self, SbomRow};
 use prost::Message;
 
-use super::append::Place;
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, META_SBOMS, named, numbered};
 use super::moment::Moment;
+use super::origin::Origin;
 use super::staged::StagedWrites;
 use super::values::{decode, number};
 
@@ -33,14 +33,14 @@ pub(super) fn project_sboms(
     staged: &mut StagedWrites<'_>,
     stream: &StreamId,
     event: &Event,
-    place: &Place<'_>,
+    origin: &Origin<'_>,
 ) -> Result<(), StorageError> {
     let (before, after);
     if let (StreamId::Sbom(package), Event::Sbom(change)) = (stream, event) {
         let key = key(package, change.release());
         before = lists_of(&staged.get(Family::Meta, &key)?.unwrap_or_default())?;
-        let (mut lists, author) = (before.clone(), Login::parse(place.login).ok());
-        lists.fold(change, place.sequence, place.time_ms, author);
+        let (mut lists, author) = (before.clone(), Login::parse(origin.login).ok());
+        lists.fold(change, origin.sequence, origin.time_ms, author);
         staged.put(Family::Meta, &key, row_of(&lists).encode_to_vec());
         after = lists;
     } else if let Some((package, release)) = event.ends_sboms(stream)
@@ -56,9 +56,9 @@ pub(super) fn project_sboms(
     let changed = before.lists().filter(|(origin, old)| after.of(*origin) != Some(*old));
     let dropped: Vec<u8> = changed.flat_map(|(_, old)| old.list.checksum.0).collect();
     if !dropped.is_empty() {
-        staged.put(Family::Meta, &dropped_key(place.sequence), dropped);
+        staged.put(Family::Meta, &dropped_key(origin.sequence), dropped);
     }
-    let sequence = place.sequence.to_be_bytes().to_vec();
+    let sequence = origin.sequence.to_be_bytes().to_vec();
     staged.put(Family::Meta, META_SBOMS, sequence);
     Ok(())
 }

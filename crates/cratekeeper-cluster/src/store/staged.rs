@@ -32,7 +32,7 @@ impl<'a> StagedWrites<'a> {
     }
 
     /// Reads and writes through the cache `hot`. Only apply may do this, because the cache must see every write to its rows.
-    pub(crate) fn keeping(self, hot: &'a HotRows) -> StagedWrites<'a> {
+    pub(crate) fn cached_in(self, hot: &'a HotRows) -> StagedWrites<'a> {
         StagedWrites { hot: Some(hot), ..self }
     }
 
@@ -96,8 +96,7 @@ impl<'a> StagedWrites<'a> {
 
     /// Returns the sequence at this key of [`Family::Meta`], or 0 if there is none.
     pub(crate) fn sequence(&self, key: &[u8]) -> Result<u64, StorageError> {
-        let row = self.get(Family::Meta, key)?;
-        row.map_or(Ok(0), |row| number(Family::Meta, &row))
+        self.get(Family::Meta, key)?.map_or(Ok(0), |row| number(Family::Meta, &row))
     }
 
     pub(crate) fn put(&mut self, family: Family, key: &[u8], value: Vec<u8>) {
@@ -112,8 +111,7 @@ impl<'a> StagedWrites<'a> {
         if family == Family::Events && self.events.is_some() {
             return;
         }
-        let rows = self.written.entry(family).or_default();
-        rows.insert(key.to_vec(), value);
+        self.written.entry(family).or_default().insert(key.to_vec(), value);
     }
 
     /// Writes everything in one batch.

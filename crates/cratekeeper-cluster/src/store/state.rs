@@ -304,18 +304,17 @@ impl State {
 
     /// True if the node was removed, as applied here. Older releases did not record removals.
     pub(crate) fn was_removed(&self, node: u64) -> Result<bool, StorageError> {
-        let noted = self.live().get(Family::Meta, &removed_node(node))?;
-        Ok(noted.is_some())
+        Ok(self.live().get(Family::Meta, &removed_node(node))?.is_some())
     }
 
     /// Records corruption that apply or an installation has found.
     pub(crate) fn note(&self, error: &StorageError) {
-        self.live().met().note(error);
+        self.live().corruption().note(error);
     }
 
     /// Returns the corruption that was found while the live generation was used, if any.
     pub(crate) fn damage(&self) -> Option<String> {
-        self.live().met().found()
+        self.live().corruption().found()
     }
 
     /// Apply calls this after the write that changed these streams, and before the change is reported to anyone.
@@ -330,65 +329,49 @@ impl State {
             self.audit.refresh(&self.live())?;
         }
         self.folded.wrote(streams);
-        let crates = streams.iter().filter_map(|stream| match stream {
-            StreamId::Crate(name) => Some(name),
-            StreamId::Account(_)
-            | StreamId::Installation
-            | StreamId::Upstream(_)
-            | StreamId::Policy
-            | StreamId::Use(..)
-            | StreamId::Access
-            | StreamId::Identity(_)
-            | StreamId::Session(..)
-            | StreamId::Package(_)
-            | StreamId::Image(_)
-            | StreamId::Public(_)
-            | StreamId::Storage
-            | StreamId::Sbom(_)
-            | StreamId::Audit
-            | StreamId::Findings => None,
-        });
+
+        let mut crates = Vec::new();
+        let mut mirrored = Vec::new();
+        let mut is_about_packages = false;
+        for stream in streams {
+            match stream {
+                StreamId::Crate(name) => {
+                    crates.push(name);
+                    is_about_packages = true;
+                }
+                StreamId::Package(_) | StreamId::Image(_) | StreamId::Access => {
+                    is_about_packages = true
+                }
+                StreamId::Upstream(krate) => mirrored.push(krate),
+                StreamId::Account(_)
+                | StreamId::Installation
+                | StreamId::Policy
+                | StreamId::Use(..)
+                | StreamId::Identity(_)
+                | StreamId::Session(..)
+                | StreamId::Public(_)
+                | StreamId::Storage
+                | StreamId::Sbom(_)
+                | StreamId::Audit
+                | StreamId::Findings => {}
+            }
+        }
+
         self.search_texts.forget(streams);
-        self.index_files.forget(crates.map(CanonicalName::as_str));
+        self.index_files.forget(&crates);
         // The feature level decides about a part of the policy.
         if streams.contains(&StreamId::Policy) || streams.contains(&StreamId::Installation) {
             self.policy.wrote([&StreamId::Policy]);
             self.complete_policy.wrote_all();
             self.upstream_files.forget_all();
         }
-        let mirrored: Vec<&UpstreamCrateId> = streams
-            .iter()
-            .filter_map(|stream| match stream {
-                StreamId::Upstream(krate) => Some(krate),
-                StreamId::Crate(_)
-                | StreamId::Account(_)
-                | StreamId::Installation
-                | StreamId::Policy
-                | StreamId::Use(..)
-                | StreamId::Access
-                | StreamId::Identity(_)
-                | StreamId::Session(..)
-                | StreamId::Package(_)
-                | StreamId::Image(_)
-                | StreamId::Public(_)
-                | StreamId::Storage
-                | StreamId::Sbom(_)
-                | StreamId::Audit
-                | StreamId::Findings => None,
-            })
-            .collect();
         if !mirrored.is_empty() {
             self.complete_policy.wrote(mirrored.iter().copied());
             self.upstream_files.forget(mirrored);
         }
-        let is_about_packages = |stream: &StreamId| {
-            matches!(
-                stream,
-                StreamId::Crate(_) | StreamId::Package(_) | StreamId::Image(_) | StreamId::Access
-            )
-        };
+
         // Last, so that those who read the new number also read the new limits.
-        if streams.iter().any(is_about_packages) {
+        if is_about_packages {
             self.package_writes.fetch_add(1, Ordering::Release);
         }
         Ok(())
@@ -416,6 +399,7 @@ impl State {
         self.progress.subscribe()
     }
 
+    /// Sequence of the newest applied event.
     pub(crate) fn newest(&self) -> u64 {
         *self.sequence.borrow()
     }

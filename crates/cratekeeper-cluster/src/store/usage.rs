@@ -34,7 +34,8 @@ use prost::Message;
 
 use super::error::StorageError;
 use super::families::{Family, META_USAGE, named};
-use super::followers::{Follower, Origin};
+use super::followers::Follower;
+use super::origin::Origin;
 use super::staged::StagedWrites;
 
 pub(super) const ROWS: Follower = Follower { name: "usage", cursor: META_USAGE, project };
