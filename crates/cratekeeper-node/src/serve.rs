@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use cratekeeper_base::random_bytes;
-use cratekeeper_cluster::{Cluster, Failure, NodeOptions, Restore, Start};
+use cratekeeper_cluster::{Cluster, Failure, LeaderTask, NodeOptions, Restore, Start};
 use cratekeeper_domain::{TokenId, TokenText};
 use cratekeeper_downloads::{DownloadedBy, Downloads};
 use cratekeeper_http::limits::IMAGE_UPLOADS_MAX;
@@ -379,14 +379,14 @@ fn known_advisories(settings: &Settings, cluster: &Cluster, store: &Store) -> Os
     Osv::new(&settings.osv, rustsec, formats, cluster, store, &settings.data_dir)
 }
 
-/// Starts the tasks that wait in a `LeaderSchedule`.
+/// Starts every [`LeaderTask`]. Those without [`on_leader`] prepare something on each node first.
 fn start_leader_tasks(app: &Arc<App>, settings: &Settings) -> Vec<Task> {
     let mut tasks = vec![
         keep_running("sweep", app, sweep::keep_sweeping),
-        keep_running("public_files", app, sweep::public_files::keep_cleaning),
-        keep_running("retention", app, sweep::retention::keep_applying),
+        on_leader("public_files", app, sweep::public_files::PublicCleaning),
+        on_leader("retention", app, sweep::retention::DailyRetention::new),
         keep_running("quotas", app, keep_warning),
-        keep_running("advisory_watch", app, advisory_watch::watch),
+        on_leader("advisory_watch", app, advisory_watch::AdvisoryWatch),
         keep_running(
             "advisories",
             app,
@@ -394,9 +394,21 @@ fn start_leader_tasks(app: &Arc<App>, settings: &Settings) -> Vec<Task> {
         ),
     ];
     tasks.extend(settings.backup.clone().map(|backup| {
-        keep_running("backups", app, move |app| run_scheduled_backups(app, backup.clone()))
+        keep_running("backups", app, move |app| {
+            let spool = app.settings.spool_dir.clone();
+            run_scheduled_backups(app.cluster.clone(), app.store.clone(), spool, backup.clone())
+        })
     }));
     tasks
+}
+
+/// Runs a task whenever this node leads. After a panic, `new` creates it again.
+fn on_leader<T: LeaderTask + 'static>(
+    name: &'static str,
+    app: &Arc<App>,
+    new: fn(Arc<App>) -> T,
+) -> Task {
+    keep_running(name, app, move |app| app.cluster.run_as_leader(new(Arc::clone(&app))))
 }
 
 /// Starts the other tasks that need only the shared state.

@@ -4,43 +4,46 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::{now_ms, spawn_blocking, with_causes};
-use cratekeeper_cluster::{LeaderSchedule, ReadError};
+use cratekeeper_base::{now_ms, with_causes};
+use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn, ReadError};
 use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
 use cratekeeper_domain::{Actor, AuditCommand, Command, Feature, FindingsReport, PublicCommand};
 use cratekeeper_mirror::refused_by_osv;
-use cratekeeper_services::app::App;
+use cratekeeper_services::app::{App, UNLIMITED};
+use futures::future::BoxFuture;
 
 /// Time until the next comparison if the advisories stay the same. The use of a version can be recorded after its advisory has arrived.
 const INTERVAL: Duration = Duration::from_secs(5 * 60);
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Returns only if the node has no upstream.
-pub(super) async fn watch(app: Arc<App>) {
-    if app.mirrors.all_public().next().is_none() && app.mirrors.all().next().is_none() {
-        return;
-    }
-    let (cluster, mut schedule, mut revision) = (&app.cluster, LeaderSchedule::default(), 0);
-    let mut time_ms = || {
-        // New advisories end the pause, as a change of leadership does.
-        let before = std::mem::replace(&mut revision, app.mirrors.osv.revision());
+pub(super) struct AdvisoryWatch(pub(super) Arc<App>);
+
+impl LeaderTask for AdvisoryWatch {
+    fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
+        let mirrors = &self.0.mirrors;
+        let has_upstream = mirrors.all_public().next().is_some() || mirrors.all().next().is_some();
         let leads = cluster.is_leader() && cluster.has_majority();
-        (leads && revision > 0 && revision == before).then(|| cluster.time_ms())
-    };
-    loop {
-        schedule.next(&mut time_ms).await;
-        let recorded = record(&app).await.inspect_err(|fault| {
-            let error = with_causes(&**fault);
+        (has_upstream && leads && self.revision() > 0).then(|| cluster.time_ms())
+    }
+
+    /// New advisories end the pause, as a change of leadership does.
+    fn revision(&self) -> u64 {
+        self.0.mirrors.osv.revision()
+    }
+
+    fn run(&mut self, _: LeaderTurn) -> BoxFuture<'_, Duration> {
+        Box::pin(async move {
+            let Err(fault) = record(&self.0).await else { return INTERVAL };
+            let error = with_causes(&*fault);
             tracing::warn!(error, "cannot record new advisories; trying again soon");
-        });
-        schedule.pause(recorded.map_or(RETRY_INTERVAL, |()| INTERVAL));
+            RETRY_INTERVAL
+        })
     }
 }
 
 async fn record(app: &Arc<App>) -> anyhow::Result<()> {
-    let reading = Arc::clone(app);
-    for command in spawn_blocking(move || unreported(&reading)).await?? {
+    for command in app.read(&UNLIMITED, unreported).await? {
         app.cluster.execute_within(Actor::default(), command, COMMAND_TIMEOUT).await?;
     }
     Ok(())

@@ -23,9 +23,10 @@ mod step;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_cluster::{Cluster, LeaderSchedule, LeaderTurn, Timer};
+use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn, Timer};
 use cratekeeper_domain::Feature;
 use cratekeeper_services::app::App;
+use futures::future::BoxFuture;
 use tokio::time::sleep;
 
 /// How often a node checks whether a sweep can begin.
@@ -45,34 +46,58 @@ pub(super) async fn keep_sweeping(app: Arc<App>) {
         cleaning::report(0);
     }
 
-    let time_ms = || {
+    let task = Sweep {
+        app: Arc::clone(&app),
+        has_images,
+        cleaning: Timer::default(),
+        step: Timer::default(),
+    };
+    cluster.run_as_leader(task).await;
+}
+
+/// Cleaning and the steps of a sweep have their own timers, but never run at the same time.
+struct Sweep {
+    app: Arc<App>,
+    has_images: bool,
+    cleaning: Timer,
+    step: Timer,
+}
+
+impl LeaderTask for Sweep {
+    fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
         let now_ms = leader_time_ms(cluster);
-        if has_images && now_ms.is_none() {
+        // Only the leader reports the size of all blobs.
+        if self.has_images && now_ms.is_none() {
             cleaning::report(0);
         }
         now_ms
-    };
-    let (mut schedule, mut cleaning, mut sweep) = <(LeaderSchedule, Timer, Timer)>::default();
-    loop {
-        let LeaderTurn { now_ms, is_first } = schedule.next(time_ms).await;
-        if is_first {
-            (cleaning, sweep) = (Timer::default(), Timer::default());
-        }
-        if has_images
-            && cleaning.is_due(now_ms)
-            && let Err(error) = cleaning::clean(cluster, now_ms, &mut cleaning).await
-            // A node that has just started tries again in a moment.
-            && cluster.readiness().ready
-        {
-            tracing::warn!(error = %format!("{error:#}"), "cannot remove unused blobs of images");
-        }
-        if sweep.is_due(now_ms)
-            && let Err(error) = step::run(&app, &mut sweep).await
-            // Otherwise, the next leader continues.
-            && leader_time_ms(cluster).is_some()
-        {
-            tracing::warn!(error = %format!("{error:#}"), "cannot delete unused objects");
-        }
+    }
+
+    fn run(&mut self, turn: LeaderTurn) -> BoxFuture<'_, Duration> {
+        Box::pin(async move {
+            let cluster = &self.app.cluster;
+            if turn.is_first {
+                self.cleaning = Timer::default();
+                self.step = Timer::default();
+            }
+
+            if self.has_images
+                && self.cleaning.is_due(turn.now_ms)
+                && let Err(error) = cleaning::clean(cluster, turn.now_ms, &mut self.cleaning).await
+                // A node that has just started tries again in a moment.
+                && cluster.readiness().ready
+            {
+                tracing::warn!(error = %format!("{error:#}"), "cannot remove unused blobs of images");
+            }
+            if self.step.is_due(turn.now_ms)
+                && let Err(error) = step::run(&self.app, &mut self.step).await
+                // Otherwise, the next leader continues.
+                && leader_time_ms(cluster).is_some()
+            {
+                tracing::warn!(error = %format!("{error:#}"), "cannot delete unused objects");
+            }
+            Duration::ZERO
+        })
     }
 }
 

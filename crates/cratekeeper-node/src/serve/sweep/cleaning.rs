@@ -20,8 +20,8 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) async fn clean(cluster: &Cluster, now_ms: u64, timer: &mut Timer) -> anyhow::Result<()> {
     *timer = Timer::new(now_ms, CLEAN_INTERVAL_MS);
     let reading = cluster.clone();
-    let unused = spawn_blocking(move || reading.unused_blobs(now_ms, BLOBS_PER_CLEANING_MAX));
-    let unused = unused.await??;
+    let unused =
+        spawn_blocking(move || reading.unused_blobs(now_ms, BLOBS_PER_CLEANING_MAX)).await??;
     let mut found = 0;
     for (image, blobs) in unused {
         for blobs in blobs.chunks(BLOBS_PER_COMMAND_MAX) {
@@ -38,8 +38,7 @@ pub(super) async fn clean(cluster: &Cluster, now_ms: u64, timer: &mut Timer) -> 
         tracing::info!(blobs = found, "removed unused blobs of images");
     }
     let reading = cluster.clone();
-    let bytes = spawn_blocking(move || reading.image_blob_bytes());
-    report(bytes.await??);
+    report(spawn_blocking(move || reading.image_blob_bytes()).await??);
     Ok(())
 }
 

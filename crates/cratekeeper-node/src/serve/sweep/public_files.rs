@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_cluster::{Cluster, LeaderSchedule};
+use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn};
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Format, PublicFile, PublicId};
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_services::app::App;
-use tokio::time::timeout;
+use futures::future::BoxFuture;
+use tokio::time::{Instant, timeout};
 
 use super::leader::{owned_history, time_ms};
 use super::leader_time_ms;
@@ -20,24 +21,32 @@ const CLEANING_TIME_MAX: Duration = Duration::from_secs(60 * 60);
 /// Number of recorded files that are read at a time.
 const FILES_PER_PAGE: usize = 1_000;
 
-/// Never returns.
-pub(in crate::serve) async fn keep_cleaning(app: Arc<App>) {
-    let mut schedule = LeaderSchedule::default();
-    loop {
-        let now_ms = schedule.next(|| leader_time_ms(&app.cluster)).await.now_ms;
-        schedule.pause(Duration::from_millis(DAY_MS));
-        for mirror in app.mirrors.all_public() {
-            let Ok(Err(error)) = timeout(CLEANING_TIME_MAX, clean(&app, mirror, now_ms)).await
-            else {
-                continue;
-            };
-            schedule.pause(RETRY_INTERVAL);
-            // Otherwise, the node has just started, or the next leader continues.
-            if app.cluster.readiness().ready && app.cluster.is_leader() {
-                let (upstream, error) = (mirror.name.as_str(), format!("{error:#}"));
-                tracing::warn!(upstream, error, "cannot clean unused public files");
+pub(in crate::serve) struct PublicCleaning(pub(in crate::serve) Arc<App>);
+
+impl LeaderTask for PublicCleaning {
+    fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
+        leader_time_ms(cluster)
+    }
+
+    fn run(&mut self, turn: LeaderTurn) -> BoxFuture<'_, Duration> {
+        Box::pin(async move {
+            let app = &self.0;
+            let mut next_at = Instant::now() + Duration::from_millis(DAY_MS);
+            for mirror in app.mirrors.all_public() {
+                let Ok(Err(error)) =
+                    timeout(CLEANING_TIME_MAX, clean(app, mirror, turn.now_ms)).await
+                else {
+                    continue;
+                };
+                next_at = Instant::now() + RETRY_INTERVAL;
+                // Otherwise, the node has just started, or the next leader continues.
+                if app.cluster.readiness().ready && app.cluster.is_leader() {
+                    let (upstream, error) = (mirror.name.as_str(), format!("{error:#}"));
+                    tracing::warn!(upstream, error, "cannot clean unused public files");
+                }
             }
-        }
+            next_at.saturating_duration_since(Instant::now())
+        })
     }
 }
 
