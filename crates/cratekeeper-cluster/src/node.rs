@@ -4,6 +4,7 @@ pub(crate) mod admit;
 pub(crate) mod attended_log;
 pub(crate) mod background;
 pub(crate) mod clocks;
+mod commit;
 pub(crate) mod corruption;
 pub(crate) mod decision;
 pub(crate) mod disk_watch;
@@ -18,6 +19,7 @@ pub(crate) mod gauges;
 pub(crate) mod health;
 pub(crate) mod invite;
 pub(crate) mod join;
+mod lanes;
 pub(crate) mod leader;
 pub(crate) mod leaving;
 pub(crate) mod lookup;
@@ -84,8 +86,6 @@ use crate::store::FirstCorruption;
 use crate::store::{State, background_error};
 use cratekeeper_base::with_causes;
 
-/// Number of lanes for commands. Commands in different lanes are decided at the same time.
-const COMMAND_LANES: usize = 4096;
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Everything that a node has from its first start on, even before it is in a cluster.
@@ -100,7 +100,7 @@ pub(crate) struct Node {
     host: Arc<PeerHost>,
     dialer: Dialer,
     reports: watch::Sender<AppliedReport>,
-    turns: Vec<tokio::sync::Mutex<()>>,
+    lanes: lanes::Lanes,
     /// Corruption found while reading the Raft log.
     log_damage: FirstCorruption,
     health: Health,
@@ -384,10 +384,6 @@ impl Node {
             tracing::warn!(%error, "cannot flush the state; the next start replays the log");
         }
         point!("stop-flushed");
-    }
-
-    pub(crate) fn turns() -> Vec<tokio::sync::Mutex<()>> {
-        std::iter::repeat_with(tokio::sync::Mutex::default).take(COMMAND_LANES).collect()
     }
 }
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use cratekeeper_domain::{
     Actor, CanonicalName, Command, CrateName, Credential, Event, Feature, ImageCommand, ImageView,
-    InstallationCommand, NeighborSearch, PackagePart, Rejection, ReleaseCommand, SbomCommand,
-    StreamId, View, Visibility, decide,
+    InstallationCommand, NeighborSearch, PackageId, PackagePart, Rejection, ReleaseCommand,
+    SbomCommand, StreamId, View, Visibility, decide,
 };
 
 use crate::api::{ExecuteError, Request};
@@ -16,18 +16,20 @@ use crate::store::{StorageError, image_blocks, image_queries, neighbors, queries
 /// The state that a decision has read, with the position of each stream.
 pub(crate) struct DecisionInput {
     pub(crate) view: View,
+    /// The read set. Apply stores the events only if each of these streams still has its position.
     pub(crate) reads: Vec<(StreamId, u64)>,
     /// Sequence of the newest event in these streams.
-    pub(crate) newest: u64,
+    pub(crate) newest_sequence: u64,
     /// Feature level in force at that time.
     pub(crate) feature_level: u32,
 }
 
 impl DecisionInput {
-    fn read(&mut self, node: &Node, stream: StreamId) -> Result<(), ExecuteError> {
-        let folded = node.state.folded(&stream).map_err(storage)?;
+    /// Adds a stream to the view, and its position to the read set.
+    fn read(&mut self, node: &Node, stream: StreamId) -> Result<(), StorageError> {
+        let folded = node.state.folded(&stream)?;
         self.reads.push((stream.clone(), folded.position));
-        self.newest = self.newest.max(folded.sequence);
+        self.newest_sequence = self.newest_sequence.max(folded.sequence);
         self.view.streams.insert(stream, folded.state);
         Ok(())
     }
@@ -50,19 +52,33 @@ impl DecisionInput {
 impl Node {
     /// Loads everything that the decision reads, as currently applied on this node.
     pub(crate) fn load_input(&self, request: &Request) -> Result<DecisionInput, ExecuteError> {
-        let mut seen = DecisionInput {
+        let mut input = DecisionInput {
             view: View::default(),
             reads: Vec::new(),
-            newest: 0,
-            feature_level: self.feature_level().map_err(storage)?,
+            newest_sequence: 0,
+            feature_level: self.feature_level()?,
         };
-        let mut reads = request.command.reads(&request.actor);
-        let level = match &request.command {
+        input.view.feature_level = match &request.command {
             // The cluster will have this level.
             Command::Installation(InstallationCommand::Found(found)) => found.feature_level,
-            _ => seen.feature_level,
+            _ => input.feature_level,
         };
-        // They are empty until then, and older nodes stop at their names.
+
+        // Positions come before rows. If a row changes in between, the position is outdated, and the leader decides again.
+        self.add_streams(request, &mut input)?;
+        self.add_rows(request, &mut input)?;
+        self.add_neighbors(request, &mut input)?;
+        Ok(input)
+    }
+
+    fn add_streams(
+        &self,
+        request: &Request,
+        input: &mut DecisionInput,
+    ) -> Result<(), StorageError> {
+        let level = input.view.feature_level;
+        let mut reads = request.command.reads(&request.actor);
+        // These streams are empty below their feature levels, and older nodes stop at their names.
         if level < Feature::ACCESS.level {
             reads.retain(|stream| *stream != StreamId::Access);
         }
@@ -70,82 +86,97 @@ impl Node {
             reads.retain(|stream| *stream != StreamId::Policy);
         }
         for stream in reads {
-            seen.read(self, stream)?;
+            input.read(self, stream)?;
         }
-        let person = request.command.further_reads(&request.actor, &seen.view);
-        if let Some(person) = person.filter(|it| !seen.view.streams.contains_key(it)) {
-            seen.read(self, person)?;
+
+        let person = request.command.further_reads(&request.actor, &input.view);
+        if let Some(person) = person.filter(|it| !input.view.streams.contains_key(it)) {
+            input.read(self, person)?;
         }
-        seen.view.feature_level = level;
-        seen.view.known_crates = self.known_crates(request).map_err(storage)?;
-        if let Command::Image(command) = &request.command {
-            // After the position of its stream, which then shows any change since.
-            let image = self.image_view(command, &request.actor);
-            seen.view.image = image.map_err(storage)?;
-        }
-        if let Command::Package(command) = &request.command {
-            // The same holds for the versions of a file package.
-            let id = &command.package;
-            let package = self.state.package(id, &command.needs()).map_err(storage)?;
-            seen.view.streams.insert(id.stream(), package.state);
-        }
-        if let Command::Release(command) = &request.command {
-            self.add_releases(command, &mut seen).map_err(storage)?;
-        }
-        if let Command::Sbom(command) = &request.command {
-            self.add_sboms(command, &mut seen.view).map_err(storage)?;
-        }
-        let search = NeighborSearch::of(&request.command, &request.actor, &seen.view);
-        if let Some(search) = search {
-            let found = neighbors::find(&self.state, &search).map_err(storage)?;
-            if let Some(module) = found.further_read() {
-                seen.read(self, module)?;
+        Ok(())
+    }
+
+    /// Adds what the decision needs of streams that are too large to fold, and the dependencies of a crate.
+    fn add_rows(&self, request: &Request, input: &mut DecisionInput) -> Result<(), StorageError> {
+        input.view.known_crates = self.known_crates(request)?;
+        match &request.command {
+            Command::Image(command) => {
+                input.view.image = self.image_view(command, &request.actor)?
             }
-            seen.view.neighbors = found;
+            Command::Package(command) => {
+                self.add_package(&command.package, &command.needs(), &mut input.view)?
+            }
+            Command::Release(command) => self.add_releases(command, input)?,
+            Command::Sbom(command) => self.add_sboms(command, &mut input.view)?,
+            _ => {}
         }
-        for (id, path) in request.command.other_readings(&seen.view.neighbors) {
-            if !seen.view.streams.contains_key(&id.stream()) {
-                seen.read(self, id.stream())?;
+        Ok(())
+    }
+
+    /// Adds other packages whose names or paths can conflict with those in the command.
+    fn add_neighbors(
+        &self,
+        request: &Request,
+        input: &mut DecisionInput,
+    ) -> Result<(), StorageError> {
+        if let Some(search) = NeighborSearch::of(&request.command, &request.actor, &input.view) {
+            let found = neighbors::find(&self.state, &search)?;
+            if let Some(module) = found.further_read() {
+                input.read(self, module)?;
+            }
+            input.view.neighbors = found;
+        }
+
+        for (id, path) in request.command.other_readings(&input.view.neighbors) {
+            if !input.view.streams.contains_key(&id.stream()) {
+                input.read(self, id.stream())?;
             }
             let part = path.as_ref().map_or(PackagePart::Everything, |it| it.part());
-            let package = self.state.package(&id, &[part]).map_err(storage)?;
-            seen.view.streams.insert(id.stream(), package.state);
+            self.add_package(&id, &[part], &mut input.view)?;
         }
-        Ok(seen)
+        Ok(())
+    }
+
+    fn add_package(
+        &self,
+        id: &PackageId,
+        parts: &[PackagePart<'_>],
+        view: &mut View,
+    ) -> Result<(), StorageError> {
+        view.streams.insert(id.stream(), self.state.package(id, parts)?.state);
+        Ok(())
     }
 
     /// Adds the rows that a command about releases reads. The positions of their streams must have been read before.
     fn add_releases(
         &self,
         command: &ReleaseCommand,
-        seen: &mut DecisionInput,
+        input: &mut DecisionInput,
     ) -> Result<(), StorageError> {
         let id = &command.package;
-        let package = self.state.package(id, &command.needs())?;
-        seen.view.streams.insert(id.stream(), package.state);
+        self.add_package(id, &command.needs(), &mut input.view)?;
 
         if let Some(image) = id.image() {
-            seen.view.image =
+            input.view.image =
                 image_queries::view(&self.state.live(), &image, &command.image_needs())?;
             let stream = StreamId::Image(image);
-            let read = seen.reads.iter().find(|(it, _)| *it == stream);
-            seen.view.image.position = read.map_or(0, |(_, position)| *position);
+            let read = input.reads.iter().find(|(it, _)| *it == stream);
+            input.view.image.position = read.map_or(0, |(_, position)| *position);
         }
         Ok(())
     }
 
-    /// Like `add_releases`, for a command about lists of contents.
+    /// Like `add_releases`, for a command about SBOMs.
     fn add_sboms(&self, command: &SbomCommand, view: &mut View) -> Result<(), StorageError> {
-        let (id, live) = (&command.package, self.state.live());
-        let package = self.state.package(id, &command.needs())?;
-        view.streams.insert(id.stream(), package.state);
+        let id = &command.package;
+        let live = self.state.live();
+        self.add_package(id, &command.needs(), view)?;
 
         if let Some(image) = id.image() {
             view.image = image_queries::view(&live, &image, &command.image_needs())?;
         }
         for release in command.allowed() {
-            let lists = sbom_rows::of_release(&live, id, release)?;
-            view.sboms.insert(release.to_owned(), lists);
+            view.sboms.insert(release.to_owned(), sbom_rows::of_release(&live, id, release)?);
         }
         Ok(())
     }
@@ -161,6 +192,7 @@ impl Node {
         if names.is_empty() {
             return Ok(known);
         }
+
         let visibility = self.visibility(&request.actor)?;
         for name in names {
             if let Some(published) = queries::crate_name(&self.state.live(), &name)?
@@ -174,28 +206,30 @@ impl Node {
 
     /// Returns what the decision reads of an image. Other images count only if the author can see them.
     fn image_view(&self, command: &ImageCommand, actor: &Actor) -> Result<ImageView, StorageError> {
-        let (live, needs) = (self.state.live(), command.needs());
+        let live = self.state.live();
+        let needs = command.needs();
         let mut view = image_queries::view(&live, &command.image, &needs)?;
-        if let Some((from, digest)) = needs.mounted {
-            let visibility = self.visibility(actor)?;
-            if self.state.can_see_package(&visibility, &from.id())? {
-                view.mounted = image_queries::blob(&live, from, digest)?;
-            }
+
+        if let Some((from, digest)) = needs.mounted
+            && self.state.can_see_package(&self.visibility(actor)?, &from.id())?
+        {
+            view.mounted = image_queries::blob(&live, from, digest)?;
         }
         if let Some(digest) = needs.pushed {
             view.blocked_copy = image_blocks::blocked_copy(&live, digest, |other| {
-                let visibility = self.visibility(actor)?;
-                self.state.can_see_package(&visibility, &other.id())
+                self.state.can_see_package(&self.visibility(actor)?, &other.id())
             })?;
         }
         Ok(view)
     }
 
+    /// Returns what the author can see with the token or session of this request.
     fn visibility(&self, actor: &Actor) -> Result<Visibility, StorageError> {
         let access = self.state.access();
         let Some(login) = &actor.login else {
             return Ok(Visibility::new(access, None));
         };
+
         let account = self.state.account(login)?;
         let visibility = Visibility::new(Arc::clone(&access), account.clone());
         let credential = match (&actor.token, &actor.session) {
@@ -206,10 +240,10 @@ impl Node {
         let (Some(account), Some(credential)) = (account, credential) else {
             return Ok(visibility);
         };
+
         let settings = &self.options.settings;
         let now_ms = self.decision_time_ms();
-        let grant = credential.authenticate(&account, &access, &settings.sign_in, now_ms);
-        Ok(match grant {
+        Ok(match credential.authenticate(&account, &access, &settings.sign_in, now_ms) {
             Ok(grant) => visibility.with(grant, settings.is_public),
             // The decision will reject the command.
             Err(_) => visibility,
@@ -217,6 +251,8 @@ impl Node {
     }
 }
 
-pub(crate) fn storage(error: StorageError) -> ExecuteError {
-    ExecuteError::Storage(Box::new(error))
+impl From<StorageError> for ExecuteError {
+    fn from(error: StorageError) -> ExecuteError {
+        ExecuteError::Storage(Box::new(error))
+    }
 }

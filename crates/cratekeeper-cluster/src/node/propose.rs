@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cratekeeper_domain::{Event, Rejection, RejectionKind, StreamId};
+use cratekeeper_domain::{Event, Rejection, StreamId};
 use cratekeeper_faults::point;
 use cratekeeper_wire::{Append, encode_append};
 use openraft::errors::{ClientWriteError, LinearizableReadError, RaftError};
@@ -12,7 +12,7 @@ use tracing::Instrument;
 
 use crate::api::{CommandOutcome, ExecuteError, Request};
 use crate::node::JoinedNode;
-use crate::node::decision::{DecisionInput, storage};
+use crate::node::decision::DecisionInput;
 use crate::peer::{CallError, Confirmation, MESSAGE_BYTES_MAX, NoQuorum};
 use crate::raft_types::{ApplyOutcome, Proposal};
 use crate::store::{State, StorageError, check_entry};
@@ -20,25 +20,41 @@ use crate::store::{State, StorageError, check_entry};
 /// A larger entry could not be sent to the other nodes, and all later entries would wait for it. The rest of the message is small.
 const PROPOSAL_BYTES_MAX: usize = MESSAGE_BYTES_MAX - 64 * 1024;
 
+/// A command that has succeeded on the leader. Other nodes may not show its result yet.
+#[derive(Debug)]
+pub(crate) struct Completion {
+    pub(crate) outcome: CommandOutcome,
+    /// Index of its log entry, unless this attempt had nothing to write.
+    pub(crate) log_index: Option<u64>,
+}
+
 impl JoinedNode {
     /// Writes the events of a decision to the log. Returns `None` if a stream has changed since: the caller must decide again.
     pub(crate) async fn propose(
         &self,
         state: &State,
         request: &Request,
-        seen: &DecisionInput,
+        input: &DecisionInput,
         events: Vec<(StreamId, Event)>,
         deadline: Instant,
-    ) -> Result<Option<(CommandOutcome, u64)>, CallError<ExecuteError>> {
+    ) -> Result<Option<Completion>, CallError<ExecuteError>> {
         let time_ms = self.event_time_ms(deadline).await?;
-        let append = append(request, seen, events, time_ms);
+        let append = Append {
+            read: input.reads.clone(),
+            events,
+            time_ms,
+            actor: request.actor.clone(),
+            request: request.request,
+            feature_level: input.feature_level,
+        };
         let proposal = checked_proposal(state, &append)?;
+
         let started = Instant::now();
-        let (outcome, written) = match self.write(proposal, deadline).await {
+        let (label, result) = match self.write(proposal, deadline).await {
             Ok((ApplyOutcome::Stored { sequence }, index)) => {
                 let events = append.events.into_iter().map(|(_, event)| event).collect();
-                let executed = CommandOutcome { sequence, events };
-                ("stored", Ok(Some((executed, index))))
+                let outcome = CommandOutcome { sequence, events };
+                ("stored", Ok(Some(Completion { outcome, log_index: Some(index) })))
             }
             Ok((ApplyOutcome::Conflict, _)) => ("conflict", Ok(None)),
             Ok((ApplyOutcome::Nothing, _)) => {
@@ -48,10 +64,11 @@ impl JoinedNode {
             Err(CallError::NotLeader(leader)) => ("not_leader", Err(CallError::NotLeader(leader))),
             Err(CallError::Failed(error)) => ("unknown", Err(CallError::Failed(error))),
         };
-        metrics::counter!("cratekeeper_raft_proposals_total", "outcome" => outcome).increment(1);
+
+        metrics::counter!("cratekeeper_raft_proposals_total", "outcome" => label).increment(1);
         metrics::histogram!("cratekeeper_raft_proposal_duration_seconds")
             .record(started.elapsed().as_secs_f64());
-        written
+        result
     }
 
     /// Writes a proposal to the log. Returns the result of applying it, and its log index.
@@ -61,14 +78,13 @@ impl JoinedNode {
         deadline: Instant,
     ) -> Result<(ApplyOutcome, u64), CallError<ExecuteError>> {
         let writing = self.proposals.write(proposal).instrument(tracing::info_span!("propose"));
-        let written =
-            timeout_at(deadline, writing).await.map_err(|_| ExecuteError::OutcomeUnknown)?;
-        match written {
+        match timeout_at(deadline, writing).await.map_err(|_| ExecuteError::OutcomeUnknown)? {
             Some(Ok(written)) => Ok((written.response, written.log_id.index)),
             // Nothing was appended.
             Some(Err(ClientWriteError::ForwardToLeader(_))) => {
                 Err(CallError::NotLeader(self.leader()))
             }
+            // Another node may have the entry, and commit it as the next leader.
             Some(Err(
                 ClientWriteError::LogEntryDiscarded(_)
                 | ClientWriteError::ChangeMembershipError(_)
@@ -84,7 +100,7 @@ impl JoinedNode {
             .instrument(tracing::info_span!("confirm leadership"))
             .await
             .map(drop)
-            .map_err(|asked| match asked {
+            .map_err(|error| match error {
                 CallError::NotLeader(leader) => CallError::NotLeader(leader),
                 CallError::Failed(NoQuorum) => CallError::Failed(ExecuteError::NoLeader),
             })
@@ -101,8 +117,9 @@ impl JoinedNode {
         if !self.raft.is_leader() {
             return Err(CallError::NotLeader(self.leader()));
         }
+
         let confirmed = async {
-            // No earlier heartbeat counts.
+            // Only a heartbeat after this call proves the leadership. An earlier one would be a lease, which depends on clocks.
             let age_max = Some(Duration::ZERO);
             let option =
                 LinearizerOption::new(age_max, confirmation != Confirmation::WithHeartbeat);
@@ -119,11 +136,11 @@ impl JoinedNode {
                 Err(_) => Err(NoQuorum.into()),
             }
         };
-        let timed_out = |_| Err(NoQuorum.into());
-        timeout_at(deadline, confirmed).await.unwrap_or_else(timed_out)
+        timeout_at(deadline, confirmed).await.map_err(|_| NoQuorum)?
     }
 }
 
+/// Encodes an entry, and checks that all nodes can receive and apply it. Once it is committed, no node can skip it.
 fn checked_proposal(state: &State, append: &Append) -> Result<Proposal, ExecuteError> {
     let mut bytes = encode_append(append);
     if bytes.len() > PROPOSAL_BYTES_MAX {
@@ -131,8 +148,7 @@ fn checked_proposal(state: &State, append: &Append) -> Result<Proposal, ExecuteE
             "the change is too large: {} bytes, maximum {PROPOSAL_BYTES_MAX}",
             bytes.len(),
         );
-        let rejection = Rejection::new(RejectionKind::TooLarge, sentence);
-        return Err(rejection.into());
+        return Err(Rejection::too_large(sentence).into());
     }
 
     point!("entry-before-check", bytes.truncate(bytes.len() - 1));
@@ -141,24 +157,8 @@ fn checked_proposal(state: &State, append: &Append) -> Result<Proposal, ExecuteE
             tracing::error!(why, "refused a change that could not be applied; report this defect");
             ExecuteError::Defect
         }
-        error => storage(error),
+        error => error.into(),
     })?;
     point!("entry-checked", bytes.truncate(bytes.len() - 1));
     Ok(Proposal { bytes })
-}
-
-fn append(
-    request: &Request,
-    seen: &DecisionInput,
-    events: Vec<(StreamId, Event)>,
-    time_ms: u64,
-) -> Append {
-    Append {
-        read: seen.reads.clone(),
-        events,
-        time_ms,
-        actor: request.actor.clone(),
-        request: request.request,
-        feature_level: seen.feature_level,
-    }
 }

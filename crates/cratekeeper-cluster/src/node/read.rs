@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::UpstreamCrateId;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::api::{IndexFile, ReadError, UpstreamFile};
 use crate::contact::ANSWER_TIMEOUT;
@@ -32,37 +32,28 @@ impl Node {
     ) -> Result<Option<Arc<IndexFile>>, ReadError> {
         if self.is_left_behind() {
             // What this node has never received must not look like missing crates or versions.
-            let file = self.state.index_file(lower_name)?;
-            let file =
-                file.filter(|file| known_position.is_none_or(|known| known <= file.position));
-            return file.map(Some).ok_or(ReadError::NotReady);
+            return match self.state.index_file(lower_name)? {
+                Some(file) if is_new_enough(Some(&file), known_position) => Ok(Some(file)),
+                _ => Err(ReadError::NotReady),
+            };
         }
         // If a node that is starting or being removed does not catch up in time, the client can ask another node.
-        let until = Instant::now() + CATCH_UP_TIMEOUT;
-        if !self.health.wait_caught_up(until).await {
+        if !self.health.wait_caught_up(Instant::now() + CATCH_UP_TIMEOUT).await {
             return Err(ReadError::NotReady);
         }
-        let is_fresh = |file: &Option<Arc<IndexFile>>| match (known_position, file) {
-            (None, _) => true,
-            (Some(known), Some(file)) => known <= file.position,
-            (Some(_), None) => false,
-        };
-        let file = self.state.index_file(lower_name)?;
-        if is_fresh(&file) {
-            return Ok(file);
-        }
+
+        // The client may have seen a newer file on another node. Its events are usually about to be applied here.
         let mut progress = self.state.progress();
-        let soon = Instant::now() + FOLLOWER_LAG_TIMEOUT;
-        while tokio::time::timeout_at(soon, progress.changed())
-            .await
-            .is_ok_and(|changed| changed.is_ok())
-        {
+        let until = Instant::now() + FOLLOWER_LAG_TIMEOUT;
+        loop {
             let file = self.state.index_file(lower_name)?;
-            if is_fresh(&file) {
+            if is_new_enough(file.as_deref(), known_position) {
                 return Ok(file);
             }
+            let Ok(Ok(())) = timeout_at(until, progress.changed()).await else { break };
         }
-        // If the file is older even then, the client's ETag is from another history.
+
+        // If the file is still older after the barrier, the client's ETag is from another history.
         self.shared_barrier(Instant::now() + BARRIER_TIMEOUT).await?;
         Ok(self.state.index_file(lower_name)?)
     }
@@ -73,12 +64,12 @@ impl Node {
         lower_name: &str,
         known_position: Option<u64>,
     ) -> Option<Arc<IndexFile>> {
-        if !self.health.has_caught_up() || !self.host.contact.is_current() {
+        if !self.can_answer_alone() {
             return None;
         }
         // On an error, fall back to `index_file`, which reports it.
         let file = self.state.index_file(lower_name).ok()??;
-        known_position.is_none_or(|known| known <= file.position).then_some(file)
+        is_new_enough(Some(&file), known_position).then_some(file)
     }
 
     /// See `Cluster::upstream_file`.
@@ -87,16 +78,17 @@ impl Node {
         krate: &UpstreamCrateId,
         known_position: Option<u64>,
     ) -> Result<Option<Arc<UpstreamFile>>, ReadError> {
-        let until = Instant::now() + CATCH_UP_TIMEOUT;
         let is_left_behind = self.is_left_behind();
-        if !is_left_behind && !self.health.wait_caught_up(until).await {
+        if !is_left_behind && !self.health.wait_caught_up(Instant::now() + CATCH_UP_TIMEOUT).await {
             return Err(ReadError::NotReady);
         }
+
         let known = known_position.unwrap_or(0);
         if !self.wait_sequence(known, Instant::now() + FOLLOWER_LAG_TIMEOUT).await {
-            // If the history is shorter even then, the client's ETag is from another history.
+            // If the history is still shorter after the barrier, the client's ETag is from another history.
             self.shared_barrier(Instant::now() + BARRIER_TIMEOUT).await?;
         }
+
         if let Some(file) = self.state.upstream_file_at_once(krate) {
             return Ok(Some(file));
         }
@@ -119,10 +111,14 @@ impl Node {
         known_position: Option<u64>,
     ) -> Option<Arc<UpstreamFile>> {
         let is_behind = known_position.is_some_and(|known| self.state.newest() < known);
-        if is_behind || !self.health.has_caught_up() || !self.host.contact.is_current() {
+        if is_behind || !self.can_answer_alone() {
             return None;
         }
         self.state.upstream_file_at_once(krate)
+    }
+
+    fn can_answer_alone(&self) -> bool {
+        self.health.has_caught_up() && self.host.contact.is_current()
     }
 
     /// True if this node was restarted after a majority of the voters had lost its data. It then serves what it has.
@@ -132,14 +128,15 @@ impl Node {
 
     /// Like `barrier`, but all waiting requests share one question to the leader. Any client can cause these, with an invented ETag or token.
     pub(crate) async fn shared_barrier(&self, deadline: Instant) -> Result<(), ReadError> {
-        let (began, mut until) = (Instant::now(), deadline);
+        let began = Instant::now();
+        let mut until = deadline;
         while Instant::now() < until {
             // The leader may change during a question.
             let next = Instant::now() + ANSWER_TIMEOUT;
             if self.host.contact.wait_confirmed(until.min(next)).await {
                 return Ok(());
             }
-            until = self.extend(until, began);
+            until = self.extend_deadline(until, began);
         }
         Err(ReadError::Behind)
     }
@@ -156,9 +153,10 @@ impl Node {
 
     /// See `Cluster::knows_tokens`.
     pub(crate) async fn knows_tokens(&self, deadline: Instant) -> bool {
-        let (began, mut until) = (Instant::now(), deadline);
+        let began = Instant::now();
+        let mut until = deadline;
         while !self.health.knows_tokens(until).await {
-            until = self.extend(until, began);
+            until = self.extend_deadline(until, began);
             if until <= Instant::now() {
                 return false;
             }
@@ -167,7 +165,7 @@ impl Node {
     }
 
     /// Returns a deadline that leaves time for another question, if the cluster is only slow.
-    fn extend(&self, deadline: Instant, began: Instant) -> Instant {
+    fn extend_deadline(&self, deadline: Instant, began: Instant) -> Instant {
         let latest = began + self.options.request_timeout;
         match self.delay() {
             Some(_) => deadline.max(latest.min(Instant::now() + ANSWER_TIMEOUT)),
@@ -192,20 +190,18 @@ impl Node {
         deadline: Instant,
     ) -> Result<ReadIndex, NoQuorum> {
         while Instant::now() < deadline {
-            let Some(member) = self.member() else {
-                return Err(NoQuorum);
-            };
+            let member = self.member().ok_or(NoQuorum)?;
             if let Some((leader, at)) = member.leader() {
-                let asked = if leader == member.identity.node {
+                let result = if leader == member.identity.node {
                     let index = member.read_index(confirmation, None, deadline).await;
                     index.map(|index| ReadIndex { index, awaited: true })
                 } else {
                     tokio::select! {
-                        asked = member.network.read_index(leader, &at, confirmation, deadline) => asked,
+                        result = member.network.read_index(leader, &at, confirmation, deadline) => result,
                         () = member.no_longer_led_by(leader) => Err(CallError::NotLeader(None)),
                     }
                 };
-                if let Ok(answer) = asked {
+                if let Ok(answer) = result {
                     if leader != member.identity.node {
                         self.host.contact.note_answer();
                     }
@@ -216,6 +212,11 @@ impl Node {
         }
         Err(NoQuorum)
     }
+}
+
+/// Returns whether a client that has seen `known_position` may get this answer. A missing file is older than every position.
+fn is_new_enough(file: Option<&IndexFile>, known_position: Option<u64>) -> bool {
+    known_position <= file.map(|file| file.position)
 }
 
 impl From<StorageError> for ReadError {

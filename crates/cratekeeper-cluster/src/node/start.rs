@@ -133,7 +133,7 @@ impl Node {
             host,
             dialer,
             reports,
-            turns: Node::turns(),
+            lanes: Default::default(),
             health,
             waiting: Mutex::default(),
             removing: tokio::sync::Mutex::default(),

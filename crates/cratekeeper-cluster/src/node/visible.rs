@@ -53,8 +53,7 @@ impl JoinedNode {
     /// Confirms that this node still leads. While it had no majority, other nodes may have continued alone. If so, writes wait for all of
     /// them again.
     async fn confirm_term(&self, deadline: Instant) -> Result<(), ExecuteError> {
-        let confirmed = self.confirm(deadline).await;
-        confirmed.map_err(|_| ExecuteError::OutcomeUnknown)?;
+        self.confirm(deadline).await.map_err(|_| ExecuteError::OutcomeUnknown)?;
         self.begin_term(Duration::ZERO);
         Ok(())
     }
