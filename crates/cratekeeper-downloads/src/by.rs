@@ -94,7 +94,7 @@ impl DownloadedBy {
     pub fn note(&self, id: &impl Downloadable, version: &str, by: &Downloader) {
         let text = subject(id, version);
         let (package, _version) = text.split_once(' ').unwrap_or_default();
-        (self.sources.lock()).add(by.as_str(), parts::source_of(package));
+        self.sources.lock().add(by.as_str(), parts::source_of(package));
         self.add(&text, by, Evidence::Download, today);
     }
 

@@ -154,14 +154,13 @@ pub(crate) fn visit_releases(
         author.extend([&*row.login, " ", &row.issuer, " ", &row.source]);
         let package = match packages.get(&row.package) {
             Some(known) => known,
-            None => &*(packages.entry(row.package.clone()))
+            None => &*packages
+                .entry(row.package.clone())
                 .or_insert(stored(PackageId::parse(&row.package))?),
         };
         let publisher = match publishers.get(&author) {
             Some(known) => known,
-            None => {
-                &*(publishers.entry(author.clone())).or_insert(publisher_of(&row, name_project))
-            }
+            None => &*publishers.entry(author.clone()).or_insert(publisher_of(&row, name_project)),
         };
         if row.published_ms < since_ms || visit(release_of(&row, package, publisher)).is_break() {
             break;

@@ -104,7 +104,7 @@ fn package_key(stream: &StreamId) -> Vec<u8> {
 
 fn create(ledger: Ledger<'_, '_>, id: &str) -> Result<(), StorageError> {
     let row = UsageRow { id: id.to_owned(), ..UsageRow::default() };
-    (ledger.staged).put(Family::Meta, &ledger.holder, row.encode_to_vec());
+    ledger.staged.put(Family::Meta, &ledger.holder, row.encode_to_vec());
     Ok(())
 }
 

@@ -23,7 +23,8 @@ pub(super) fn decode_into(
     message: &mut impl Message,
 ) -> Result<(), StorageError> {
     message.clear();
-    (message.merge(bytes))
+    message
+        .merge(bytes)
         .map_err(|error| StorageError::Damaged(format!("a row of {}: {error}", family.name())))
 }
 

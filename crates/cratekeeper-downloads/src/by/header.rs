@@ -168,7 +168,7 @@ impl Header {
                 LACKS_AUDITS => header.lacks_audits = true,
                 _ if word.contains(':') => {
                     let (part, count) = word.split_once(':')?;
-                    (header.writes).insert(Part::parse(part)?, count.parse().ok()?);
+                    header.writes.insert(Part::parse(part)?, count.parse().ok()?);
                 }
                 _ => {
                     let (node, text) = word.split_once('=')?;

@@ -39,9 +39,7 @@ impl Part {
         match word {
             "images" => Some(Part::Images),
             "sources" => Some(Part::Sources),
-            number => {
-                (number.parse().ok()).filter(|hash| *hash < PACKAGE_PARTS).map(Part::Packages)
-            }
+            number => number.parse().ok().filter(|hash| *hash < PACKAGE_PARTS).map(Part::Packages),
         }
     }
 }

@@ -187,7 +187,7 @@ impl DownloadedBy {
         let unwritten = records.map(|bytes| UnwrittenRecord { node: None, bytes });
         let mut coverage = Coverage::default();
         let visitor = (search, Search::visit as Visit<Search<T, F>>);
-        match (self.scan_at(now, scope, unwritten.collect(), &mut coverage, visitor)).await {
+        match self.scan_at(now, scope, unwritten.collect(), &mut coverage, visitor).await {
             Ok(search) => (search.found, coverage),
             Err(_) => {
                 coverage.store_failed = true;
@@ -236,7 +236,7 @@ fn in_part_of<F>(subject: &str, is_wanted: F) -> Selection<F> {
 }
 
 fn add_users(users: &mut Users, day: Date, line: Line<'_>) {
-    (line.clients()).for_each(|(name, evidence)| add_user(users, day, name, evidence));
+    line.clients().for_each(|(name, evidence)| add_user(users, day, name, evidence));
 }
 
 fn add_downloaders(users: &mut Users, day: Date, line: Line<'_>) {

@@ -244,8 +244,8 @@ impl Coverage {
         let Some(stored) = headers.get_mut(&day) else {
             return;
         };
-        (self.gaps).extend(unwritten.lacks_downloads.then_some((day, Lack::Downloads)));
-        (self.gaps).extend(unwritten.lacks_audits.then_some((day, Lack::Audits)));
+        self.gaps.extend(unwritten.lacks_downloads.then_some((day, Lack::Downloads)));
+        self.gaps.extend(unwritten.lacks_audits.then_some((day, Lack::Audits)));
 
         let Some((node, span)) = node.zip(unwritten.spans().next()) else {
             return;

@@ -127,7 +127,7 @@ impl Table {
             };
         match holder.evidence() {
             Evidence::Download => self.space.add(bytes),
-            Evidence::Audit => (self.space).add_audit(bytes, holder.place(), memory_for(subject)),
+            Evidence::Audit => self.space.add_audit(bytes, holder.place(), memory_for(subject)),
         }
     }
 
@@ -138,7 +138,7 @@ impl Table {
             let (id, _version) = subject.split_once(' ').unwrap_or_default();
             let source = format!("{}{SOURCE_MARK}", source_of(id));
             for (part, subject) in [(Part::of(id), &**subject), (Part::Sources, &source)] {
-                (parts.entry(part).or_default()).add_line(subject, holders, &self.names);
+                parts.entry(part).or_default().add_line(subject, holders, &self.names);
             }
         }
         parts
@@ -173,7 +173,7 @@ impl Table {
             let strongest = known.or_insert(Evidence::Audit);
             *strongest = holder.evidence().max(*strongest);
         }
-        (sorted.into_iter()).try_for_each(|(name, how)| write!(text, " {name}{}", mark(how)))
+        sorted.into_iter().try_for_each(|(name, how)| write!(text, " {name}{}", mark(how)))
     }
 }
 

@@ -290,7 +290,7 @@ impl Checker {
             None => removed.retain(|version| versions.get(version).is_some()),
         }
         let (id, now_ms) = (received.id, received.now_ms);
-        let mut open = (answers.retractions).after(&answers.omitted, &removed, now_ms);
+        let mut open = answers.retractions.after(&answers.omitted, &removed, now_ms);
         if !record.document.has_list && open.is_empty() {
             // A 404 does not show that the upstream is sound.
             self.circuit_breaker.lock().forget(id);

@@ -59,7 +59,7 @@ impl PublicMirror {
         file: &CurrentFile,
     ) -> Result<(), MirrorFailure> {
         let (name, integrity) = (file.name.clone(), file.integrity);
-        let amending = (self.documents).amend(id, move |known| known?.with_hash(&name, integrity));
+        let amending = self.documents.amend(id, move |known| known?.with_hash(&name, integrity));
         amending.await
     }
 
