@@ -2,13 +2,18 @@
 //! waits for a snapshot.
 
 use std::collections::HashMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{io, vec};
 
+use cratekeeper_base::resolve_host;
 use cratekeeper_wire::pb::peer as pb;
 use cratekeeper_wire::pb::peer::admission_client::AdmissionClient;
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::rt::TokioIo;
 use openraft::errors::{RPCError, Unreachable};
 use parking_lot::Mutex;
@@ -21,6 +26,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::codegen::http::Uri;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{ConnectError, Request, Response, Status};
+use tower::util::ServiceFn;
 use tower::{Service, ServiceExt};
 
 use super::accept::HANDSHAKE_TIMEOUT;
@@ -103,11 +109,12 @@ impl Dialer {
         let trust = self.trust();
         let channel = match &self.shared.tls {
             #[cfg(not(feature = "simulation"))]
-            None => endpoint.connect_lazy(),
+            None => endpoint.connect_with_connector_lazy(tcp_connector()),
             #[cfg(feature = "simulation")]
             None => {
                 let entries = purpose == Purpose::Append;
                 endpoint
+                    .connect_timeout(CONNECT_TIMEOUT)
                     .connect_with_connector_lazy(crate::net::connector(CONNECT_TIMEOUT, entries))
             }
             Some(tls) => {
@@ -181,8 +188,6 @@ impl Dialer {
 /// The scheme only determines how the port is found, because `secured` adds TLS below HTTP/2.
 fn endpoint(address: &str) -> Result<Endpoint, tonic::transport::Error> {
     Ok(Endpoint::from_shared(format!("http://{address}"))?
-        .connect_timeout(CONNECT_TIMEOUT)
-        .tcp_nodelay(true)
         .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
         .keep_alive_timeout(KEEP_ALIVE_TIMEOUT)
         .keep_alive_while_idle(true))
@@ -190,6 +195,18 @@ fn endpoint(address: &str) -> Result<Endpoint, tonic::transport::Error> {
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
 type Secured = TokioIo<PeerStream<TlsStream<TcpStream>>>;
+type Resolver = ServiceFn<fn(Name) -> BoxFuture<'static, io::Result<vec::IntoIter<SocketAddr>>>>;
+
+/// With the default resolver, lookups would use up the blocking threads while DNS hangs.
+fn tcp_connector() -> HttpConnector<Resolver> {
+    let resolver: Resolver = tower::service_fn(|name: Name| {
+        async move { resolve_host(name.as_str()).await.map(Vec::into_iter) }.boxed()
+    });
+    let mut connector = HttpConnector::new_with_resolver(resolver);
+    connector.set_nodelay(true);
+    connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
+    connector
+}
 
 /// Connects with the certificates that are current at that moment. The other node's certificate is checked before any byte of a call is
 /// sent.
@@ -199,9 +216,7 @@ fn secure_connector(
     refusals: &Arc<Refusals>,
 ) -> impl Service<Uri, Response = Secured, Error = BoxError, Future: Send> + Clone + Send + 'static
 {
-    let mut plain = HttpConnector::new();
-    plain.set_nodelay(true);
-    plain.set_connect_timeout(Some(CONNECT_TIMEOUT));
+    let plain = tcp_connector();
     let (address, tls, refusals) = (address.to_owned(), tls.clone(), refusals.clone());
     tower::service_fn(move |uri: Uri| {
         let plain = plain.clone();
