@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{Extension, Request, State};
-use axum::handler::Handler;
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
+use cratekeeper_backup::BackupStatusCache;
 use cratekeeper_http::api::backup::BackupSlots;
 use cratekeeper_http::api::cluster;
 use cratekeeper_http::api::events::StreamSlots;
@@ -23,9 +23,8 @@ use cratekeeper_http::routes::{self as api, index_routes};
 use cratekeeper_http::uploads::{UploadSpace, Uploads};
 use cratekeeper_http::{files, images};
 use cratekeeper_services::app::App;
-use cratekeeper_services::backup::BackupStatusCache;
 use cratekeeper_store::spool;
-use cratekeeper_web::{self as pages, Feeds, Inspector, KnownMalware, StartLists, docs};
+use cratekeeper_web::{self as web, PageState, docs};
 use tokio_util::sync::CancellationToken;
 use tower_http::catch_panic::CatchPanicLayer;
 use utoipa::openapi::OpenApi;
@@ -34,23 +33,14 @@ use utoipa_axum::routes;
 
 use crate::openapi;
 
-/// What pages keep in memory from inside of packages.
-#[derive(Default, Clone)]
-pub(crate) struct PageCaches {
-    pub(crate) readmes: Arc<Inspector>,
-    pub(crate) documentation: Arc<docs::Archives>,
-}
-
 /// Returns the router of the public port. Open streams end when `stop` is cancelled. Call it only once, at the start, because it deletes the
 /// uploads of an earlier process.
 pub(crate) fn router(
-    app: Arc<App>,
-    backups: BackupStatusCache,
-    caches: PageCaches,
+    pages: Arc<PageState>,
+    backups: Arc<BackupStatusCache>,
     stop: CancellationToken,
 ) -> Router {
-    let backups = Arc::new(backups);
-    let watch = Extension(Arc::new(pages::ClusterWatch::new(Arc::clone(&backups))));
+    let app = Arc::clone(&pages.app);
     if let Err(error) = spool::prepare(&app.settings.spool_dir) {
         // Reads work without the directory, and each publish will report the error.
         tracing::error!(%error, directory = %app.settings.spool_dir.display(), "no uploads can be taken");
@@ -58,34 +48,25 @@ pub(crate) fn router(
     app.store.keep_reserve(app.settings.disk_reserve_bytes);
     let uploads = Uploads::new(app.settings.publish_in_flight_max);
     let space = UploadSpace::default();
-    let request_timeout = app.settings.request_timeout;
-    let inspector = caches.readmes;
-    let malware = Arc::new(KnownMalware::default());
-    let quick = quick_routes()
-        .layer(Extension(StartLists::default()))
-        .layer(Extension(Arc::clone(&inspector)))
-        .layer(Extension(Arc::clone(&malware)))
-        .layer(Extension(Feeds::default()))
-        .layer((Extension(backups), watch.clone()))
-        .layer(from_fn_with_state(request_timeout, bounded));
+    let time_limit = from_fn_with_state(app.settings.request_timeout, bounded);
+
+    let quick = quick_routes().layer(Extension(backups)).layer(time_limit.clone());
     let slow = slow_routes()
         .layer(Extension(uploads.clone()))
         .layer(Extension(space.clone()))
         .layer(Extension(StreamSlots::new(stop)))
         .layer(Extension(BackupSlots::default()));
-    let routes = quick.merge(slow).layer(from_fn(compress_texts));
-    let routes = routes.merge(index_routes());
-    let (routes, _described) = routes.split_for_parts();
-    let pages = pages::routes()
-        .layer(Extension(inspector))
-        .layer(Extension(malware))
-        .layer(watch.clone())
-        .layer(from_fn_with_state(request_timeout, bounded))
-        .layer(from_fn(compress_texts));
-    let docs =
-        docs::routes(caches.documentation).layer(from_fn_with_state(request_timeout, bounded));
-    let mut routes = routes.merge(pages).merge(docs);
-    routes = routes.fallback(pages::no_route.layer(watch));
+    let (api, _described) =
+        quick.merge(slow).layer(from_fn(compress_texts)).merge(index_routes()).split_for_parts();
+    let site: Router<Arc<App>> = web::routes()
+        .layer(time_limit.clone())
+        .layer(from_fn(compress_texts))
+        .merge(docs::routes().layer(time_limit))
+        .with_state(Arc::clone(&pages));
+    let wrapping = from_fn_with_state(Arc::clone(&pages), wrapped);
+
+    let mut routes =
+        api.merge(site).fallback(move |request: Request| web::no_route(pages, request));
     if let Some(settings) = app.settings.images {
         routes = routes.merge(images::routes(settings, space.clone()));
     }
@@ -94,29 +75,28 @@ pub(crate) fn router(
         let state = (Arc::clone(&app), Arc::new(RateLimit::new(limit)));
         routes = routes.layer(from_fn_with_state(state, limited));
     }
-    let wrapping = from_fn_with_state(Arc::clone(&app), wrapped);
-    let layers = (wrapping, CatchPanicLayer::custom(panicked));
-    routes.layer(layers).with_state(app)
+    routes.layer((wrapping, CatchPanicLayer::custom(panicked))).with_state(app)
 }
 
 /// Does what all requests need in one layer, because each layer clones those below it for every request.
-async fn wrapped(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
+async fn wrapped(State(pages): State<Arc<PageState>>, request: Request, next: Next) -> Response {
+    let app = &pages.app;
     let _running = (!cluster::is_removal(&request)).then(|| app.running_requests.begin());
-    let answer = async |request| match old_address::refusal(&app, &request) {
+    let answer = async |request| match old_address::refusal(app, &request) {
         Some(refusal) => refusal.into_response(),
         None => next.run(request).await,
     };
-    let answer = async |request| confirmed_first(&app, request, answer).await;
-    let answer = async |request| answered_in_time(&app, request, answer).await;
-    let answer = async |request| docs::separated(&app, request, answer).await;
-    let answer = async |request| docs::isolated(&app, request, answer).await;
-    let answer = async |request| pages::explain_errors(&app, request, answer).await;
-    envelope(&app, request, answer).await
+    let answer = async |request| confirmed_first(app, request, answer).await;
+    let answer = async |request| answered_in_time(app, request, answer).await;
+    let answer = async |request| docs::separated(app, request, answer).await;
+    let answer = async |request| docs::isolated(app, request, answer).await;
+    let answer = async |request| web::explain_errors(&pages, request, answer).await;
+    envelope(app, request, answer).await
 }
 
 /// Returns the descriptions of all routes.
 pub(crate) fn described() -> OpenApi {
-    all_routes().into_openapi()
+    all_routes().into_openapi().merge_from(web::described())
 }
 
 fn all_routes() -> OpenApiRouter<Arc<App>> {
@@ -124,8 +104,7 @@ fn all_routes() -> OpenApiRouter<Arc<App>> {
 }
 
 fn quick_routes() -> OpenApiRouter<Arc<App>> {
-    let document = OpenApiRouter::default().routes(routes!(openapi::openapi));
-    (api::quick_routes().merge(pages::described_routes())).merge(document)
+    api::quick_routes().routes(routes!(openapi::openapi))
 }
 
 fn slow_routes() -> OpenApiRouter<Arc<App>> {

@@ -23,6 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use cratekeeper_backup::{BackupStatusCache, run_scheduled_backups};
 use cratekeeper_base::random_bytes;
 use cratekeeper_cluster::{Cluster, Failure, LeaderTask, NodeOptions, Restore, Start};
 use cratekeeper_domain::{TokenId, TokenText};
@@ -30,25 +31,22 @@ use cratekeeper_downloads::{DownloadedBy, Downloads};
 use cratekeeper_http::limits::IMAGE_UPLOADS_MAX;
 use cratekeeper_http::routes::index_file_at_once;
 use cratekeeper_mirror::{DiskSpace, Mirrors, Osv};
+use cratekeeper_services::addresses::IndexAliases;
 use cratekeeper_services::app::{App, ReadAccess};
-use cratekeeper_services::backup::{BackupStatusCache, run_scheduled_backups};
-use cratekeeper_services::cached_packages::CachedPackages;
-use cratekeeper_services::existing_objects::ExistingObjects;
-use cratekeeper_services::issuers::Issuers;
-use cratekeeper_services::listen::{IndexAliases, ListenSettings, Listener, OpenConnections};
+use cratekeeper_services::audit::{AuditState, sboms};
+use cratekeeper_services::authentication::Authentication;
+use cratekeeper_services::authentication::issuers::Issuers;
+use cratekeeper_services::listen::running_requests::RunningRequests;
+use cratekeeper_services::listen::{ListenSettings, Listener, OpenConnections};
 use cratekeeper_services::listings::Listings;
-use cratekeeper_services::problems::KnownChoices;
-use cratekeeper_services::quotas::keep_warning;
 use cratekeeper_services::refusals::Refusals;
-use cratekeeper_services::retention::Retention;
-use cratekeeper_services::running_requests::RunningRequests;
-use cratekeeper_services::sbom_queue::SbomQueue;
-use cratekeeper_services::sboms::{self, Sboms};
+use cratekeeper_services::storage::StorageState;
+use cratekeeper_services::storage::quotas::keep_warning;
 use cratekeeper_services::tasks::{Task, keep_running};
-use cratekeeper_services::usage::Usage;
 use cratekeeper_services::webhooks::keep_delivering;
 use cratekeeper_store::{DiskCache, Store};
 use cratekeeper_upstream::Upstream;
+use cratekeeper_web::PageState;
 use metrics_exporter_prometheus::PrometheusHandle;
 pub(crate) use restoring::{StorePlace, claim_for, founding_admin};
 pub(crate) use signals::Stop;
@@ -65,7 +63,7 @@ use self::ops::Ops;
 use self::removal::Removal;
 use crate::config::{Settings, StartSettings, TarballSettings};
 use crate::observe::LevelSwitch;
-use crate::routes::{PageCaches, router};
+use crate::routes::router;
 
 /// How long running requests may take to finish if no other node serves clients meanwhile: this is the only one, or all stop together.
 const LAST_NODE_GRACE: Duration = Duration::from_secs(20);
@@ -144,7 +142,7 @@ impl Node {
             "node started"
         );
 
-        let backup_status = BackupStatusCache::new(settings.backup.as_ref());
+        let backup_status = Arc::new(BackupStatusCache::new(settings.backup.as_ref()));
         let yielding_cache = cache.as_deref().and_then(CacheSpace::on_data_volume);
         let app = new_app(&settings, &cluster, store, yielding_cache.clone());
         let drain = Arc::new(Drain::new(cluster.clone(), settings.drain));
@@ -174,10 +172,9 @@ impl Node {
             let adjust = move |cluster| cache.clone().keep_adjusting(cluster);
             background.push(keep_running("disk_cache", &cluster, adjust));
         }
-        let caches = PageCaches::default();
-        let (pages, at_start) = (caches.clone(), *cluster.sequence().borrow());
-        let follow = move |app| purge::follow(app, pages.clone(), at_start);
-        background.push(keep_running("purge", &app, follow));
+        let pages = PageState::new(app.clone(), backup_status.clone());
+        let at_start = *cluster.sequence().borrow();
+        background.push(keep_running("purge", &pages, move |pages| purge::follow(pages, at_start)));
         if generates_token {
             let data_dir = settings.data_dir.clone();
             let settle = move |cluster| founding::settle_admin_token(cluster, data_dir.clone());
@@ -185,7 +182,7 @@ impl Node {
         }
 
         Ok(Node {
-            app: app.clone(),
+            app,
             drain,
             finish: settings.drain.finish,
             data_dir: settings.data_dir,
@@ -195,7 +192,7 @@ impl Node {
                 listener.answering(Arc::new(move |peer, request| {
                     index_file_at_once(&asked, peer, request)
                 })),
-                router(app, backup_status, caches, stop.clone()),
+                router(pages, backup_status, stop.clone()),
                 stop,
             ),
             cluster,
@@ -260,7 +257,7 @@ impl Node {
         self.public.stop(finish).await;
         Box::pin(record_last_uses(&self.app)).await;
         Box::pin(self.app.downloads.save_unshared()).await;
-        (self.app.downloaded_by.pause(&self.cluster, &self.data_dir)).await;
+        self.app.downloaded_by.pause(&self.cluster, &self.data_dir).await;
         if handover == Handover::Lead {
             let deadline = Instant::now() + SECOND_TRANSFER_TIMEOUT;
             if let Err(error) = self.cluster.step_aside(deadline).await {
@@ -313,8 +310,8 @@ pub(crate) async fn simulate(
     let cluster = Cluster::start(node_options(&settings, &store, restore)?).await?;
     let app = new_app(&settings, &cluster, store, None);
     let tasks = start_leader_tasks(&app, &settings);
-    let router =
-        router(Arc::clone(&app), BackupStatusCache::new(None), PageCaches::default(), stop.clone());
+    let backups = Arc::new(BackupStatusCache::new(None));
+    let router = router(PageState::new(app.clone(), backups.clone()), backups, stop.clone());
     let serving = listener.serve(router, stop);
     tokio::spawn(async move {
         let open = serving.await;
@@ -354,20 +351,17 @@ fn new_app(
             &http.registry_name,
             known_advisories(settings, cluster, &store),
         ),
-        cached_packages: CachedPackages::default(),
-        usage: Usage::default(),
         listings: Listings::default(),
-        retention: Retention::default(),
-        sboms: Sboms::default(),
-        existing_objects: ExistingObjects::default(),
-        known_choices: KnownChoices::default(),
+        storage: StorageState::default(),
+        audit: AuditState::default(),
         running_requests: RunningRequests::default(),
-        sbom_queue: SbomQueue::default(),
         cluster: cluster.clone(),
         store,
-        sign_in: settings.sign_in.clone(),
-        issuers: Issuers::new(settings.issuers.clone(), &http.public_url),
-        old_tokens: settings.old_tokens.clone(),
+        authentication: Authentication {
+            sign_in: settings.sign_in.clone(),
+            issuers: Issuers::new(settings.issuers.clone(), &http.public_url),
+            old_tokens: settings.old_tokens.clone(),
+        },
         webhooks: settings.webhooks.clone(),
         settings: http,
     })

@@ -9,14 +9,14 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
+use cratekeeper_backup::{
+    Archive, CheckTarballs, CopySpace, CreateOptions, CreatedBackup, PlaceSettings, S3Access,
+    Source, VerifiedBackup, create, place, verify,
+};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::BackupApi;
 use cratekeeper_cluster::{EntryId, StoppedNode, VolumeReport};
 use cratekeeper_domain::format_size;
-use cratekeeper_services::backup::{
-    Archive, CheckTarballs, CopySpace, CreateOptions, CreatedBackup, PlaceSettings, S3Access,
-    Source, VerifiedBackup, create, place, verify,
-};
 use cratekeeper_store::{RecordStore, Store};
 use cratekeeper_wire::backup::Manifest;
 use indicatif::{ProgressBar, ProgressStyle};

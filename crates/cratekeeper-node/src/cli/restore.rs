@@ -7,10 +7,10 @@ use std::time::Instant;
 
 use anyhow::Context;
 use clap::Args;
+use cratekeeper_backup::{Archive, RestoredPackages, Target, Until, order, target};
 use cratekeeper_base::random_bytes;
 use cratekeeper_cluster::RestoreOutcome;
 use cratekeeper_domain::{Login, TokenHash, TokenId, TokenText, format_size};
-use cratekeeper_services::backup::{Archive, RestoredPackages, Target, Until, order, target};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use time::OffsetDateTime;

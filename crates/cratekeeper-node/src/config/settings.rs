@@ -6,14 +6,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_backup::{BackupSettings, PlaceSettings, Until};
 use cratekeeper_cluster::{NodeRole, PeerTls, RaftOptions};
 use cratekeeper_domain::{Login, TokenText, UpstreamName};
 use cratekeeper_identity::Issuer;
 use cratekeeper_services::app::HttpSettings;
-use cratekeeper_services::backup::{BackupSettings, PlaceSettings, Until};
+use cratekeeper_services::authentication::old_tokens::OldTokens;
+use cratekeeper_services::authentication::sign_in::SignInSettings;
 use cratekeeper_services::listen::ListenSettings;
-use cratekeeper_services::old_tokens::OldTokens;
-use cratekeeper_services::sign_in::SignInSettings;
 use cratekeeper_services::webhooks::Webhook;
 use cratekeeper_store::S3Options;
 use cratekeeper_upstream::{AdvisorySource, OsvSource, Upstream};

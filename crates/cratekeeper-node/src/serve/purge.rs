@@ -11,24 +11,24 @@ use std::time::Duration;
 use cratekeeper_base::{spawn_blocking, with_causes};
 use cratekeeper_domain::Checksum;
 use cratekeeper_services::app::App;
+use cratekeeper_web::PageState;
 use tokio::time::{Instant, sleep};
 
 use self::position::Position;
-use crate::routes::PageCaches;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// A request can find a file just before its removal, and read it just after the purge. So each file is purged again after this time, or twice
 /// this time.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(5 * 60);
-/// Number of events that are read in one step.
-const STEP_EVENTS: usize = 500;
+/// Number of events after which their files are purged, so that a corrupt event does not keep those of earlier ones.
+const STEP_EVENTS: u64 = 500;
 /// A node that lacks more events empties its caches, instead of reading them all.
 const BACKLOG_EVENTS_MAX: u64 = 1_000_000;
 
 struct Purger {
     app: Arc<App>,
-    pages: PageCaches,
+    pages: Arc<PageState>,
     history: String,
     /// After a failure, the position stays where it is, so that the next start tries again.
     has_failed: bool,
@@ -45,8 +45,8 @@ struct Period {
 }
 
 /// Never returns. `at_start` is the sequence before the node has served requests.
-pub(super) async fn follow(app: Arc<App>, pages: PageCaches, at_start: u64) {
-    let mut purger = Purger::resume(app, pages, at_start).await;
+pub(super) async fn follow(pages: Arc<PageState>, at_start: u64) {
+    let mut purger = Purger::resume(pages, at_start).await;
     let mut repeated_at = Instant::now();
     loop {
         if let Err(fault) = purger.catch_up().await {
@@ -64,7 +64,8 @@ pub(super) async fn follow(app: Arc<App>, pages: PageCaches, at_start: u64) {
 
 impl Purger {
     /// Continues where the last process has stopped. Only the disk cache can have files from before the start.
-    async fn resume(app: Arc<App>, pages: PageCaches, at_start: u64) -> Purger {
+    async fn resume(pages: Arc<PageState>, at_start: u64) -> Purger {
+        let app = Arc::clone(&pages.app);
         let history = loop {
             match app.cluster.history() {
                 Ok(head) if !head.history.is_empty() => break head.history,
@@ -137,15 +138,13 @@ impl Purger {
 
     async fn purge(&mut self, files: &HashSet<Checksum>) {
         for checksum in files {
-            self.pages.readmes.remove(checksum);
-            self.pages.documentation.remove(checksum);
+            self.pages.forget_file(checksum);
         }
         self.remove_copies(files.iter().copied().collect()).await;
     }
 
     async fn clear(&mut self) {
-        self.pages.readmes.clear();
-        self.pages.documentation.clear();
+        self.pages.forget_files();
         if let Some(cache) = self.app.store.cache() {
             let all = cache.checksums().await;
             self.remove_copies(all).await;

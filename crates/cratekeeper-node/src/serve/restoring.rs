@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
-use cratekeeper_cluster::{HistoryHead, Restore, StoreCheck, StoreProblem, has_node};
-use cratekeeper_domain::Login;
-use cratekeeper_services::backup::{
+use cratekeeper_backup::{
     Archive, CopySpace, RestoredPackages, Target, order, restore_packages, target,
 };
+use cratekeeper_cluster::{HistoryHead, Restore, StoreCheck, StoreProblem, has_node};
+use cratekeeper_domain::Login;
 use cratekeeper_store::Store;
 use tokio::runtime::Handle;
 

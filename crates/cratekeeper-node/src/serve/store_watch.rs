@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use cratekeeper_api::{CheckedTarballs, MissingTarball};
+use cratekeeper_backup::check_events;
 use cratekeeper_cluster::{Cluster, HistoryHead};
 use cratekeeper_domain::Feature;
-use cratekeeper_services::backup::check_events;
 use cratekeeper_store::{Store, Trouble};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use cratekeeper_services::backup::{BackupSettings, PlaceSettings, S3Access, Until, place};
+use cratekeeper_backup::{BackupSettings, PlaceSettings, S3Access, Until, place};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 

@@ -3,7 +3,7 @@
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::ensure;
-use cratekeeper_services::backup::BackupSettings;
+use cratekeeper_backup::BackupSettings;
 
 use super::values::invalid;
 use crate::config::file::Cache;

@@ -1,6 +1,6 @@
 //! Validates `[docs]`: where people read the documentation of crates.
 
-use cratekeeper_services::docs_url::DocsUrl;
+use cratekeeper_services::addresses::docs_url::DocsUrl;
 use url::{Host, Url};
 
 use super::values::invalid;

@@ -6,9 +6,10 @@ use std::num::NonZeroU32;
 use std::path::Path;
 
 use anyhow::{bail, ensure};
+use cratekeeper_services::addresses::host_in;
+use cratekeeper_services::addresses::other_urls::OtherUrls;
 use cratekeeper_services::app::{HttpSettings, RateLimitSettings, ReadAccess};
-use cratekeeper_services::listen::{ListenSettings, TlsFiles, host_in};
-use cratekeeper_services::other_urls::OtherUrls;
+use cratekeeper_services::listen::{ListenSettings, TlsFiles};
 use ipnet::IpNet;
 use url::Url;
 

@@ -3,8 +3,8 @@
 use anyhow::ensure;
 use cratekeeper_domain::Format;
 use cratekeeper_formats::npm::tarball_url::Layout;
-use cratekeeper_services::docs_url::{self, DocsUrl};
-use cratekeeper_services::listen::{OldAddress, OldAddresses, host_in};
+use cratekeeper_services::addresses::docs_url::{self, DocsUrl};
+use cratekeeper_services::addresses::{OldAddress, OldAddresses, host_in};
 use url::Url;
 
 use super::http::registry_url;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use anyhow::{Context, ensure};
 use cratekeeper_client::http_client_trusting;
 use cratekeeper_domain::Day;
+use cratekeeper_services::addresses::host_in;
 use cratekeeper_services::app::HttpSettings;
-use cratekeeper_services::listen::host_in;
-use cratekeeper_services::old_tokens::{OldRegistry, OldTokens};
+use cratekeeper_services::authentication::old_tokens::{OldRegistry, OldTokens};
 use url::Url;
 
 use super::values::{incorrect, invalid, missing};

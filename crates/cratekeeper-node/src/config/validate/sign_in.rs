@@ -6,7 +6,7 @@ use anyhow::ensure;
 use cratekeeper_domain::SignInRules;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_identity::{IssuerOptions, Provider, SignInOptions};
-use cratekeeper_services::sign_in::{RoleGroups, SignInSettings};
+use cratekeeper_services::authentication::sign_in::{RoleGroups, SignInSettings};
 
 use super::values::{incorrect, invalid, missing, within};
 use crate::config::file::{ConfigFile, SignIn};

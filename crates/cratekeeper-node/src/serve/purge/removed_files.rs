@@ -22,17 +22,20 @@ type Files = Result<Vec<Checksum>, ReadError>;
 pub(super) fn after(
     cluster: &Cluster,
     sequence: u64,
-    limit: usize,
+    limit: u64,
 ) -> Result<Option<(u64, HashSet<Checksum>)>, ReadError> {
-    let (events, mut files) = (cluster.events(sequence, limit)?, HashSet::new());
-    for recorded in &events {
+    let mut files = HashSet::new();
+    let mut last = None;
+    for read in cluster.events_in(sequence, sequence + limit) {
+        let recorded = &read?;
+        last = Some(recorded.sequence);
         files.extend(Removal { cluster, recorded }.files()?);
         let event = &recorded.event;
         if matches!(event, Event::Sbom(_)) || event.ends_sboms(&recorded.stream).is_some() {
             files.extend(cluster.dropped_sboms(recorded.sequence)?);
         }
     }
-    Ok(events.last().map(|last| (last.sequence, files)))
+    Ok(last.map(|last| (last, files)))
 }
 
 /// An event that may remove files.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn};
 use cratekeeper_domain::{Feature, day_of};
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::run;
+use cratekeeper_services::storage::retention::run;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
