@@ -86,6 +86,8 @@ pub struct Downloads {
     /// The time of the cluster, and when this node has last learned it.
     clock: Mutex<Option<(OffsetDateTime, Instant)>>,
     data_dir: Option<PathBuf>,
+    /// The last day on which this node has shared, as saved in the data directory.
+    shared_on: Mutex<Option<u32>>,
 }
 
 /// What this node has counted.
@@ -118,6 +120,7 @@ impl Downloads {
             sums: Mutex::new(Sums::unknown()),
             clock: Mutex::default(),
             data_dir: None,
+            shared_on: Mutex::default(),
         }
     }
 

@@ -8,6 +8,7 @@
 
 use std::fs;
 use std::ops::Range;
+use std::path::Path;
 use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
@@ -93,8 +94,13 @@ impl Stops {
                 _ => return None,
             }
         }
-        Some(stops)
+        stops.pauses.iter().all(|pause| pause.start <= pause.end).then_some(stops)
     }
+}
+
+/// Returns the last day on which this node has shared before its start.
+pub(super) fn read_shared_on(data_dir: &Path) -> Option<u32> {
+    fs::read_to_string(data_dir.join(DAY_FILE)).ok()?.parse().ok()
 }
 
 impl Downloads {
@@ -112,16 +118,19 @@ impl Downloads {
 
     /// Ends a pause, and returns the new content.
     pub(super) async fn note_running(&self, nodes: &Nodes, today: u32) -> anyhow::Result<Stops> {
-        let file = self.data_dir.as_ref().map(|it| it.join(DAY_FILE));
-        let path = file.clone();
-        let shared_on =
-            spawn_blocking(|| fs::read_to_string(path?).ok()?.parse::<u32>().ok()).await?;
+        let shared_on = *self.shared_on.lock();
         let stops = self.change_stops(|it| it.add_running(nodes, shared_on, today)).await?;
 
-        if let Some(file) = file.filter(|_| shared_on != Some(today))
-            && let Err(error) = spawn_blocking(move || fs::write(file, today.to_string())).await?
+        if let Some(data_dir) = &self.data_dir
+            && shared_on != Some(today)
         {
-            tracing::warn!(%error, "cannot save the day on which this node has shared its downloads");
+            let file = data_dir.join(DAY_FILE);
+            match spawn_blocking(move || fs::write(file, today.to_string())).await? {
+                Ok(()) => *self.shared_on.lock() = Some(today),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot save the day on which this node has shared its downloads");
+                }
+            }
         }
         Ok(stops)
     }
@@ -167,5 +176,16 @@ impl Downloads {
             }
         }
         anyhow::bail!("other nodes keep changing the list of stopped nodes")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Stops;
+
+    #[test]
+    fn a_pause_that_ends_before_its_start_is_corrupt() {
+        assert!(Stops::parse(b"paused 20779 20781\n").is_some());
+        assert!(Stops::parse(b"paused 20781 20779\n").is_none());
     }
 }

@@ -28,6 +28,7 @@ impl Downloads {
                 None => waiting.lacks_some = true,
             }
         }
+        *downloads.shared_on.get_mut() = super::stops::read_shared_on(data_dir);
         downloads.data_dir = Some(data_dir.to_owned());
         downloads
     }
