@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::spawn_blocking;
+use cratekeeper_base::BlockingPool;
 use cratekeeper_cluster::{Cluster, LastDownloads, QuestionError, ReadError};
 use cratekeeper_domain::PackageId;
 use futures::FutureExt;
@@ -23,7 +23,7 @@ const QUESTIONS_MAX: usize = 4;
 const ANSWERS_MAX: usize = 2;
 
 static QUESTIONS: Semaphore = Semaphore::const_new(QUESTIONS_MAX);
-static ANSWERS: Semaphore = Semaphore::const_new(ANSWERS_MAX);
+static ANSWERS: BlockingPool = BlockingPool::new(ANSWERS_MAX);
 
 /// What the nodes have answered.
 #[derive(Default)]
@@ -46,16 +46,10 @@ impl Downloads {
         let shared = Arc::clone(self);
         cluster.answer_last_downloads(Arc::new(move |package: PackageId| {
             let downloads = Arc::clone(&shared);
-            let answering = async move {
-                let turn = ANSWERS.acquire().await;
-                let answer = move || {
-                    // Held until this is done, even if no one waits for it anymore.
-                    let _turn = turn;
-                    downloads.last_of(&package, downloads.now())
-                };
-                spawn_blocking(answer).await.ok()?
-            };
-            answering.boxed()
+            ANSWERS
+                .run(move || downloads.last_of(&package, downloads.now()))
+                .map(|answer| answer.ok()?)
+                .boxed()
         }));
     }
 
