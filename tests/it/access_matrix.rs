@@ -11,11 +11,10 @@ mod routes;
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use cratekeeper_tests::{Answer, Client, Cluster, Package, Upstream, figure};
+use cratekeeper_tests::{Answer, Client, Cluster, Package, Upstream, figure, mirroring_crates};
 use reqwest::Method;
 use serde_json::Value;
 
-use crate::mirror::mirroring;
 use callers::{Caller, callers};
 pub(crate) use pages::pages_about_alices;
 use routes::{Body, Needs, ROWS, Row};
@@ -50,7 +49,7 @@ impl Matrix {
     async fn begin(read_access: &str) -> Matrix {
         let upstream = Upstream::start().await;
         upstream.add(&Package::new("mirrored", "1.0.0"));
-        let setup = mirroring(1, &upstream)
+        let setup = mirroring_crates(1, &upstream)
             .set("registry.read_access", read_access)
             .set("packages.formats", vec!["image", "npm", "pypi", "maven", "go", "gem", "file"]);
         let cluster = setup.start().await;

@@ -12,19 +12,17 @@ use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{
     Answer, Client, Cluster, IdentityProvider, NO_TOKEN, Package, Setup, Tar, Upstream,
-    WebhookReceiver, complaints, cratekeeper, figure, workspace,
+    WebhookReceiver, complaints, cratekeeper, figure, mirroring_crates, workspace,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
-
-use crate::mirror::mirroring;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_operation_matches_the_openapi_document() {
     let upstream = Upstream::start().await;
     let gitlab = IdentityProvider::start().await;
     let receiver = WebhookReceiver::start().await;
-    let setup = mirroring(2, &upstream)
+    let setup = mirroring_crates(2, &upstream)
         .set("issuer.gitlab", gitlab.issuer_settings())
         .set("webhook.ci", receiver.settings())
         .set("packages.formats", vec!["image", "npm"]);

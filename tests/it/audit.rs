@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{
     Client, Cluster, ImageContent, NpmPackage, OsvDatabase, OsvReport, Outcome, Setup, Tar,
-    cratekeeper, digest_of, gzip, wait_for, wait_until,
+    cratekeeper, cyclonedx, digest_of, gzip, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -91,7 +91,7 @@ impl Registry {
     /// Publishes an npm package, and waits until all nodes have it.
     pub(crate) async fn publish(&self, name: &str, version: &str) {
         let package = NpmPackage::new(name, version);
-        let answer = self.cluster.admin().publish_npm(&package).await;
+        let answer = self.cluster.admin().publish(&package).await;
         answer.expect_ok(name);
         self.cluster.wait_converged().await;
     }
@@ -184,22 +184,4 @@ pub(crate) fn image_of_layers(layers: &[Vec<u8>]) -> ImageContent {
     let mut blobs = vec![config.to_string().into()];
     blobs.extend(layers.iter().map(|layer| gzip(layer).into()));
     ImageContent::with(blobs)
-}
-
-/// Returns a list in CycloneDX, from package URLs such as `pkg:npm/lodash@4.17.15` or `pkg:deb/debian/libc6@2.36-9?distro=debian-99&upstream=glibc`.
-pub(crate) fn cyclonedx(urls: &[&str]) -> Value {
-    let components = urls.iter().map(|url| {
-        let path = url.split('?').next().unwrap_or_default();
-        let last = path.rsplit('/').next().unwrap_or_default();
-        let (name, version) = last.split_once('@').unwrap_or((last, ""));
-        // As with a scanner, a package without `upstream` is its own source.
-        let source = json!([{"name": "aquasecurity:trivy:SrcName", "value": name}]);
-        json!({"type": "library", "name": name, "version": version, "purl": url, "properties": source})
-    });
-    json!({
-        "bomFormat": "CycloneDX",
-        "specVersion": "1.6",
-        "version": 1,
-        "components": Vec::from_iter(components),
-    })
 }

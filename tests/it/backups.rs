@@ -8,13 +8,11 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use cratekeeper_tests::{
-    Client, Cluster, Node, Outcome, Package, S3Server, Scratch, Setup, cratekeeper, digest_of,
-    figure, wait_for, wait_until,
+    Client, Cluster, Node, Outcome, Package, S3Server, Scratch, Setup, Workload,
+    assert_nothing_lost, cratekeeper, digest_of, figure, path_text, serving_images, small_image,
+    wait_for, wait_until,
 };
 use serde_json::Value;
-
-use crate::images::{serving_images, small_image};
-use crate::workload::{Workload, assert_nothing_lost};
 
 /// Runs `cratekeeper` as an administrator.
 pub(crate) async fn run(cluster: &Cluster, arguments: &[&str]) -> Outcome {
@@ -41,10 +39,6 @@ async fn refused(cluster: &Cluster, arguments: &[&str]) -> String {
     outcome.stderr
 }
 
-pub(crate) fn text(path: &Path) -> &str {
-    path.to_str().expect("a test's path is UTF-8")
-}
-
 async fn chain_at(client: &Client, sequence: u64) -> Value {
     let answer = client.get(&format!("/api/v1/backup?at={sequence}")).await;
     answer.expect_ok("the backup's position").json()["at"]["chain"].clone()
@@ -66,16 +60,16 @@ async fn a_cluster_that_lost_every_volume_can_be_restored() {
 
     let workload = Workload::start(&publisher, 3);
     workload.progress(30).await;
-    let first = json(&cluster, &["backup", "create", "--to", text(&place)]).await;
+    let first = json(&cluster, &["backup", "create", "--to", path_text(&place)]).await;
     workload.progress(30).await;
     let acknowledged = workload.finish().await;
-    let second = json(&cluster, &["backup", "create", "--to", text(&place)]).await;
+    let second = json(&cluster, &["backup", "create", "--to", path_text(&place)]).await;
     let sequence = second["sequence"].as_u64().expect("a sequence");
     assert!(first["sequence"].as_u64() < Some(sequence));
     let added = sequence - first["sequence"].as_u64().expect("a sequence");
     assert_eq!(second["events"], added, "the second one brings what is new");
     assert_eq!(second["tarballs"]["missing"].as_array().map(Vec::len), Some(0));
-    let verified = run(&cluster, &["backup", "verify", text(&place)]).await;
+    let verified = run(&cluster, &["backup", "verify", path_text(&place)]).await;
     assert!(verified.success, "{}", verified.stderr);
 
     // A copy of a volume from before the loss. The restored cluster must reject it later.
@@ -86,7 +80,7 @@ async fn a_cluster_that_lost_every_volume_can_be_restored() {
     lose_everything(&mut cluster);
 
     let config = cluster.nodes[0].config().to_owned();
-    let restore = ["restore", "--from", text(&place), "--config", text(&config)];
+    let restore = ["restore", "--from", path_text(&place), "--config", path_text(&config)];
     let said = refused(&cluster, &restore).await;
     assert!(said.contains("add --take-over-store"), "{said}");
     let began = Instant::now();
@@ -113,7 +107,7 @@ async fn a_cluster_that_lost_every_volume_can_be_restored() {
         history[restored..restored + 3].iter().filter_map(|event| event["type"].as_str()).collect();
     assert!(kinds.contains(&"history_restored"), "{kinds:?}");
 
-    let create = ["backup", "create", "--to", text(&place)];
+    let create = ["backup", "create", "--to", path_text(&place)];
     let said = refused(&cluster, &create).await;
     assert!(said.contains("--take-over-place"), "{said}");
     let third = json(&cluster, &[&create[..], &["--take-over-place"]].concat()).await;
@@ -155,7 +149,7 @@ async fn consumer(cluster: &Cluster) -> Consumer {
 
 fn copy(from: &Path, to: &Path) {
     let status = std::process::Command::new("cp")
-        .args(["-a", text(from), text(to)])
+        .args(["-a", path_text(from), path_text(to)])
         .status()
         .expect("cp starts");
     assert!(status.success());
@@ -204,7 +198,7 @@ async fn a_scheduled_backup_on_s3_can_be_restored_by_configuration() {
     let (sequence, chain) = backed_up(&cluster).await;
     cluster.nodes[leader].start_and_wait().await;
     let config = cluster.nodes[0].config().to_owned();
-    let place = ["s3://crates/backups/mine", "--config", text(&config)];
+    let place = ["s3://crates/backups/mine", "--config", path_text(&config)];
     let verified =
         json(&cluster, &[&["backup", "verify", "--tarballs"], &place[..]].concat()).await;
     assert_eq!(verified["tarballs"]["checked"], 6);
@@ -244,7 +238,7 @@ async fn a_scheduled_backup_brings_packages_from_a_disk_to_a_bucket() {
     admin.image("acme/api").push("1.0", &image).await;
     let sequence = admin.sequence().await;
     let config = cluster.nodes[0].config().to_owned();
-    let place = ["s3://crates/backups/mine", "--config", text(&config)];
+    let place = ["s3://crates/backups/mine", "--config", path_text(&config)];
     let show = [&["backup", "show"], &place[..]].concat();
     wait_until("the packages are there", async || {
         let shown = run(&cluster, &[&show[..], &["--output", "json"]].concat()).await;
@@ -258,7 +252,7 @@ async fn a_scheduled_backup_brings_packages_from_a_disk_to_a_bucket() {
     assert_eq!(verified["packages"]["missing"], serde_json::json!([]));
 
     lose_everything(&mut cluster);
-    std::fs::remove_dir_all(cluster.scratch.path().join("tarballs")).expect("it is writable");
+    std::fs::remove_dir_all(cluster.store()).expect("it is writable");
     let node = &mut cluster.nodes[0];
     node.set("cluster.restore_from", "s3://crates/backups/mine");
     node.start_and_wait().await;
@@ -277,13 +271,13 @@ pub(crate) async fn is_restored_only_by_newer_releases(older: &Path) {
     let admin = cluster.admin();
     publish(&admin, "anvils", 2).await;
     let place = cluster.scratch.path().join("backup");
-    let create = ["backup", "create", "--to", text(&place)];
+    let create = ["backup", "create", "--to", path_text(&place)];
     let created = run_release(older, &cluster, &create).await;
     assert!(created.success, "{}", created.stderr);
 
     lose_everything(&mut cluster);
     let config = cluster.nodes[0].config().to_owned();
-    let restore = ["restore", "--from", text(&place), "--config", text(&config)];
+    let restore = ["restore", "--from", path_text(&place), "--config", path_text(&config)];
     let restore = [&restore[..], &["--take-over-store"]].concat();
     let restored = run(&cluster, &restore).await;
     assert!(restored.success, "{}", restored.stderr);
@@ -295,7 +289,7 @@ pub(crate) async fn is_restored_only_by_newer_releases(older: &Path) {
     let continued = [&create[..], &["--take-over-place"]].concat();
     let continued = run(&cluster, &continued).await;
     assert!(continued.success, "{}", continued.stderr);
-    let verify = ["backup", "verify", text(&place)];
+    let verify = ["backup", "verify", path_text(&place)];
     let verified = run(&cluster, &verify).await;
     assert!(verified.success, "{}", verified.stderr);
     for command in [&verify[..], &restore[..]] {
@@ -307,7 +301,7 @@ pub(crate) async fn is_restored_only_by_newer_releases(older: &Path) {
     // The way back after a downgrade.
     let history_only = [&create[..], &["--without-packages"]].concat();
     cluster.command(&history_only).await;
-    let shown = run_release(older, &cluster, &["backup", "show", text(&place)]).await;
+    let shown = run_release(older, &cluster, &["backup", "show", path_text(&place)]).await;
     assert!(shown.success, "{}", shown.stderr);
 }
 
@@ -322,7 +316,7 @@ async fn publish(publisher: &Client, name: &str, versions: usize) {
 /// Waits until the backup is complete. Returns its last sequence number and chain hash.
 async fn backed_up(cluster: &Cluster) -> (u64, Value) {
     let config = cluster.nodes[0].config().to_owned();
-    let show = ["backup", "show", "s3://crates/backups/mine", "--config", text(&config)];
+    let show = ["backup", "show", "s3://crates/backups/mine", "--config", path_text(&config)];
     let show = [&show[..], &["--output", "json"]].concat();
     let (sequence, _) = cluster.wait_converged().await;
     wait_for("a complete backup", async || {
@@ -379,9 +373,9 @@ async fn backup_in_segments() -> Backup {
             let package = large(round * 5 + version);
             admin.publish(&package).await.expect_ok("publishing");
         }
-        json(&cluster, &["backup", "create", "--to", text(&place)]).await;
+        json(&cluster, &["backup", "create", "--to", path_text(&place)]).await;
     }
-    let shown = json(&cluster, &["backup", "show", text(&place)]).await;
+    let shown = json(&cluster, &["backup", "show", path_text(&place)]).await;
     let segments = shown["segments"].as_array().expect("segments").iter();
     let segments: Vec<_> = segments
         .map(|segment| {
@@ -400,7 +394,7 @@ async fn the_error_for_a_tampered_backup_names_the_sequence() {
     let (first, _, second) = &segments[1];
     let breaks = format!("the backup is invalid at sequence {first}:");
     let whole = std::fs::read(second).expect("a segment");
-    let verify = ["backup", "verify", text(&place)];
+    let verify = ["backup", "verify", path_text(&place)];
     let must_break = async |how: &str| {
         let said = refused(&cluster, &verify).await;
         assert!(said.contains(&breaks), "{how}: {said}");
@@ -432,7 +426,7 @@ async fn the_error_for_a_tampered_backup_names_the_sequence() {
     let said = refused(&cluster, &verify).await;
     assert!(said.contains("is invalid at sequence"), "{said}");
     let config = cluster.nodes[0].config().to_owned();
-    let restore = ["restore", "--from", text(&place), "--config", text(&config)];
+    let restore = ["restore", "--from", path_text(&place), "--config", path_text(&config)];
     let said = refused(&cluster, &restore).await;
     assert!(said.contains("is invalid at sequence"), "{said}");
 
@@ -440,7 +434,7 @@ async fn the_error_for_a_tampered_backup_names_the_sequence() {
     let verified = json(&cluster, &verify).await;
     assert_eq!(verified["sequence"], segments[2].1);
     let token = cluster.scratch.path().join("new-token");
-    let new = ["--take-over-store", "--new-admin-token-file", text(&token)];
+    let new = ["--take-over-store", "--new-admin-token-file", path_text(&token)];
     let said = refused(&cluster, &[&restore[..], &new].concat()).await;
     assert!(said.contains("already belongs to a node of a cluster"), "{said}");
     assert!(!token.exists(), "it would prevent the next attempt");
@@ -462,7 +456,7 @@ async fn missing_tarball_is_reported(cluster: &Cluster, place: &Path) {
     let checksum = cratekeeper_domain::Checksum::of(&package.tarball()).to_string();
     let file = cluster.stored_tarball(&checksum).expect("it was stored");
     std::fs::remove_file(file).expect("removes");
-    let create = ["backup", "create", "--to", text(place)];
+    let create = ["backup", "create", "--to", path_text(place)];
     let outcome = run(cluster, &create).await;
     assert!(!outcome.success);
     assert!(outcome.stdout.contains("missing: gone 1.0.0"), "{}", outcome.stdout);
@@ -482,8 +476,14 @@ async fn a_restore_stops_at_the_given_event_and_survives_a_crash() {
     let history = cluster.admin().history().await;
     lose_everything(&mut cluster);
     let config = cluster.nodes[0].config().to_owned();
-    let restore =
-        ["restore", "--from", text(&place), "--config", text(&config), "--take-over-store"];
+    let restore = [
+        "restore",
+        "--from",
+        path_text(&place),
+        "--config",
+        path_text(&config),
+        "--take-over-store",
+    ];
 
     // A node that was killed during a restore does not serve. The same command starts the restore again.
     let directory = cluster.nodes[0].directory.clone();
@@ -517,7 +517,7 @@ async fn a_restore_stops_at_the_given_event_and_survives_a_crash() {
     cluster.nodes[0].start_and_wait().await;
     assert_eq!(cluster.admin().index_lines("large").await.len(), 10);
     // The history differs from here on, so the old backup cannot be continued.
-    let said = refused(&cluster, &["backup", "create", "--to", text(&place)]).await;
+    let said = refused(&cluster, &["backup", "create", "--to", path_text(&place)]).await;
     for part in ["has only", "restored for a drill, remove [backup]"] {
         assert!(said.contains(part), "{said}");
     }
@@ -526,7 +526,7 @@ async fn a_restore_stops_at_the_given_event_and_survives_a_crash() {
     let last = usize::try_from(until).expect("small") - 2;
     let time = history[last]["time"].as_str().expect("a time");
     let token = cluster.scratch.path().join("new-token");
-    let new = ["--until-time", time, "--new-admin-token-file", text(&token)];
+    let new = ["--until-time", time, "--new-admin-token-file", path_text(&token)];
     // A failed attempt does not prevent the next one.
     let without_store = [&restore[..restore.len() - 1], &new].concat();
     let said = refused(&cluster, &without_store).await;
@@ -555,15 +555,21 @@ async fn one_surviving_volume_is_enough_for_a_restore() {
     let place = cluster.scratch.path().join("backup");
     let volume = cluster.nodes[left].directory.clone();
     let config = cluster.nodes[0].config().to_owned();
-    let create = ["backup", "create", "--to", text(&place), "--data-dir", text(&volume)];
-    let create = [&create[..], &["--config", text(&config)]].concat();
+    let create = ["backup", "create", "--to", path_text(&place), "--data-dir", path_text(&volume)];
+    let create = [&create[..], &["--config", path_text(&config)]].concat();
     let created = json(&cluster, &create).await;
     assert_eq!(created["tarballs"]["missing"], serde_json::json!([]));
     for node in &mut cluster.nodes {
         node.wipe();
     }
-    let restore =
-        ["restore", "--from", text(&place), "--config", text(&config), "--take-over-store"];
+    let restore = [
+        "restore",
+        "--from",
+        path_text(&place),
+        "--config",
+        path_text(&config),
+        "--take-over-store",
+    ];
     json(&cluster, &restore).await;
     cluster.nodes[0].start_and_wait().await;
     let acknowledged = workload.finish().await;

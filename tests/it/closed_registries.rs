@@ -8,11 +8,9 @@ mod replays;
 pub(crate) mod restores;
 mod two_sources;
 
-use cratekeeper_tests::{Cluster, NpmUpstream, Outcome, Setup};
+use cratekeeper_tests::{Cluster, NpmUpstream, Outcome, Setup, serving_npm};
 use serde_json::Value;
 use toml::Table;
-
-use crate::packages::serving_npm;
 
 /// A file that `upstream export` has written.
 pub(crate) struct Bundle {

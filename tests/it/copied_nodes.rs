@@ -188,7 +188,7 @@ async fn a_missing_tarball_never_hides_later_ones() {
     }
     publish(&cluster, 0, "lost", "1.1.0").await;
     cluster.nodes[0].stop().await;
-    let store = cluster.scratch.path().join("tarballs");
+    let store = cluster.store();
     for entry in fs::read_dir(store).expect("reads").flatten() {
         // Only the directories with tarballs have such short names.
         if entry.file_name().len() == 2 {

@@ -7,13 +7,10 @@ use std::path::PathBuf;
 use cratekeeper_tests::lab::{self, FaultyStore, SmallDisk, StoreFault};
 use cratekeeper_tests::{
     Client, Cluster, ImageContent, NO_TOKEN, Node, NpmPackage, NpmUpstream, Package, S3Server,
-    Scratch, Setup, WAIT_TIMEOUT, wait_until,
+    Scratch, Setup, WAIT_TIMEOUT, mirroring_npm, npm_tarball_path, small_image, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
-
-use crate::images::small_image;
-use crate::public::{mirroring_npm, set_rules, tarball_path, use_version};
 
 const MIB: u64 = 1024 * 1024;
 
@@ -53,7 +50,7 @@ impl Downloads {
     async fn assert_delivered(&self, client: &Client) {
         assert_delivers(client, &self.krate).await;
         for package in [&self.own, &self.public] {
-            let answer = client.get(&tarball_path(package)).await;
+            let answer = client.get(&npm_tarball_path(package)).await;
             assert_eq!(answer.expect_ok(&package.name).body, package.tarball());
         }
         client.image("team/web").assert_has("1", &self.image).await;
@@ -63,8 +60,8 @@ impl Downloads {
         let stranger = client.with_token(NO_TOKEN);
         let answers = [
             stranger.download(&self.krate.name, "1.0.0").await,
-            stranger.get(&tarball_path(&self.own)).await,
-            stranger.get(&tarball_path(&self.public)).await,
+            stranger.get(&npm_tarball_path(&self.own)).await,
+            stranger.get(&npm_tarball_path(&self.public)).await,
             stranger.image("team/web").get("manifests/1").await,
         ];
         assert_eq!(answers.map(|answer| answer.status), [401; 4]);
@@ -87,10 +84,10 @@ async fn copies_are_served_while_the_bucket_is_down() {
         image: small_image(1),
     };
     admin.publish(&files.krate).await.expect_ok("a crate");
-    admin.publish_npm(&files.own).await.expect_ok("a package");
+    admin.publish(&files.own).await.expect_ok("a package");
     admin.image("team/web").push("1", &files.image).await;
     upstream.add(&files.public);
-    use_version(&cluster, &files.public).await;
+    cluster.use_version(&files.public).await;
     let (id, token) =
         admin.create_token("admin", &json!({"name": "job", "scopes": ["read"]})).await;
     let job = admin.with_token(&token);
@@ -106,8 +103,8 @@ async fn copies_are_served_while_the_bucket_is_down() {
 
     files.assert_need_a_token(&job).await;
     let deny = json!({"package": "npm:left-pad"});
-    set_rules(&admin, json!([{"name": "malware", "deny": deny}])).await;
-    assert_eq!(job.get(&tarball_path(&files.public)).await.status, 403);
+    admin.set_rules(json!([{"name": "malware", "deny": deny}])).await;
+    assert_eq!(job.get(&npm_tarball_path(&files.public)).await.status, 403);
     let revoked = admin.delete(&format!("/api/v1/tokens/{id}")).await;
     revoked.expect_ok("a revocation");
     assert_eq!(job.download("anvils", "1.0.0").await.status, 401);

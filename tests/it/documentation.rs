@@ -6,7 +6,7 @@ pub(crate) mod own_host;
 use std::process::Command;
 
 use bytes::Bytes;
-use cratekeeper_tests::{Answer, Browser, Cargo, Client, Cluster, ENTER, Package, Setup, Tar};
+use cratekeeper_tests::{Answer, Browser, Cargo, Client, Cluster, ENTER, Package, Setup};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -30,7 +30,7 @@ async fn documentation_appears_on_all_nodes() {
     let source = documented.join("src/lib.rs");
     std::fs::write(&source, "/// Heavy.\npub struct Anvil;\n").expect("it is writable");
     let first = cargo_doc(&cargo, "big-anvils").await;
-    let stored = store(&alice, "big-anvils/1.0.0", first.clone()).await;
+    let stored = alice.store_docs("big-anvils/1.0.0", first.clone()).await;
     let first_page = "/docs/big-anvils/1.0.0/big_anvils/";
     let stored = stored.expect_ok("the documentation").json();
     assert_eq!(stored["docs"], first_page);
@@ -41,17 +41,17 @@ async fn documentation_appears_on_all_nodes() {
 
     // The same documentation again changes nothing, and another one replaces it everywhere.
     let before = cluster.admin().sequence().await;
-    let again = store(&alice, "big-anvils/1.0.0", first.clone()).await;
+    let again = alice.store_docs("big-anvils/1.0.0", first.clone()).await;
     again.expect_ok("the same again");
     assert_eq!(cluster.admin().sequence().await, before);
     std::fs::write(&source, "/// Heavier.\npub struct Anvil;\n").expect("it is writable");
     let second = cargo_doc(&cargo, "big-anvils").await;
-    let replaced = store(&alice, "big-anvils/1.0.0", second).await;
+    let replaced = alice.store_docs("big-anvils/1.0.0", second).await;
     replaced.expect_ok("a new one");
     every_node_shows(&cluster, &page, "Heavier.").await;
 
     let before = alice.get(&page).await;
-    let newer = store(&alice, "big-anvils/1.1.0", first).await;
+    let newer = alice.store_docs("big-anvils/1.1.0", first).await;
     newer.expect_ok("another version");
     // The page now leads to the other version, so browsers must not keep the old one.
     let known = before.header("etag").expect("an ETag").to_owned();
@@ -76,11 +76,6 @@ async fn cargo_doc(cargo: &Cargo, library: &str) -> Bytes {
         .expect("tar starts");
     assert!(packed.status.success());
     packed.stdout.into()
-}
-
-pub(crate) async fn store(client: &Client, version: &str, archive: impl Into<Bytes>) -> Answer {
-    let path = format!("/api/v1/crates/{version}/docs");
-    client.send(Method::PUT, &path, Some(archive.into())).await
 }
 
 /// Checks that all nodes show a page with this text.
@@ -175,11 +170,4 @@ async fn removed_documentation_is_missing(cluster: &Cluster, alice: &Client) {
             assert_eq!(shown.status, 404, "node {place}: {page}");
         }
     }
-}
-
-/// A small archive that documents `anvils`, with more files.
-pub(crate) fn documentation(files: &[(&str, &str)]) -> Bytes {
-    let page = Tar::new().file("anvils/index.html", b"<title>Anvils</title>");
-    let tar = files.iter().fold(page, |tar, (path, content)| tar.file(path, content.as_bytes()));
-    tar.tarball().into()
 }

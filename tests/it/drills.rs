@@ -5,24 +5,24 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Cluster, Outcome, Package, Scratch, Setup, cratekeeper, wait_for,
+    BEFORE_FALLBACK, Cluster, Outcome, Package, Scratch, Setup, cratekeeper, path_text, wait_for,
     wait_for_within, wait_until, wait_until_within,
 };
 use serde_json::Value;
 
-use crate::backups::{run, text};
+use crate::backups::run;
 use crate::operator_mistakes::refuses;
 
 const FAILURES: &str = "cratekeeper_backup_failures_total";
 
 /// One node that backs up to `place`.
 fn setup(place: &Path) -> Setup {
-    Setup::nodes(1).set("backup.to", text(place)).set("backup.every", "1h")
+    Setup::nodes(1).set("backup.to", path_text(place)).set("backup.every", "1h")
 }
 
 /// Starts a cluster with its own tarball store, restored from the backup of `other` and configured like it.
 async fn restored(other: &Cluster, place: &Path) -> Cluster {
-    let setup = setup(place).set("cluster.restore_from", text(place));
+    let setup = setup(place).set("cluster.restore_from", path_text(place));
     let mut cluster = setup.prepare(|cluster| {
         let token = &other.admin_token;
         cluster.admin_token.clone_from(token);
@@ -34,7 +34,7 @@ async fn restored(other: &Cluster, place: &Path) -> Cluster {
 }
 
 async fn back_up(cluster: &Cluster, place: &Path, more: &[&str]) -> Outcome {
-    let create = ["backup", "create", "--to", text(place)];
+    let create = ["backup", "create", "--to", path_text(place)];
     run(cluster, &[&create, more].concat()).await
 }
 
@@ -93,7 +93,7 @@ async fn a_drill_never_overwrites_the_backup_of_the_live_cluster() {
     // A backup of a stopped node does not end the reservation.
     let volume = living.nodes[0].directory.clone();
     living.nodes[0].stop().await;
-    let saved = back_up(&living, &place, &["--data-dir", text(&volume)]).await;
+    let saved = back_up(&living, &place, &["--data-dir", path_text(&volume)]).await;
     assert!(saved.success, "{}", saved.stderr);
     let by_hand = back_up(&drill, &place, &[]).await;
     assert!(!by_hand.success, "{}", by_hand.stdout);
@@ -134,7 +134,7 @@ async fn a_backup_gets_no_events_that_its_cluster_may_replace() {
     cluster.nodes[leader].kill();
 
     let volume = cluster.nodes[leader].directory.clone();
-    let from_volume = ["--data-dir", text(&volume)];
+    let from_volume = ["--data-dir", path_text(&volume)];
     let refused = back_up(&cluster, &place, &from_volume).await;
     assert!(!refused.success, "{}", refused.stdout);
     let why = "may differ from that cluster's";
@@ -150,9 +150,10 @@ async fn a_drill_never_takes_the_tarball_store_of_the_live_cluster() {
     let package = Package::new("late", "1.0.0");
     living.admin().publish(&package).await.expect_ok("publish");
     let store = living.scratch.path().join("tarballs");
-    let mut drill = Setup::nodes(1).set("cluster.restore_from", text(&place)).prepare(|drill| {
-        drill.nodes[0].set("tarballs.directory", text(&store));
-    });
+    let mut drill =
+        Setup::nodes(1).set("cluster.restore_from", path_text(&place)).prepare(|drill| {
+            drill.nodes[0].set("tarballs.directory", path_text(&store));
+        });
     drill.nodes[0].start();
     let advice = ["is in use by a living cluster", "configure a copy"];
     refuses(&mut drill, 0, &advice).await;
@@ -160,8 +161,8 @@ async fn a_drill_never_takes_the_tarball_store_of_the_live_cluster() {
     // An operator insists. The living cluster continues, and says what has happened.
     let config = drill.nodes[0].config();
     let restored = tokio::process::Command::new(cratekeeper())
-        .args(["restore", "--from", text(&place), "--take-over-store"])
-        .args(["--config", text(config)])
+        .args(["restore", "--from", path_text(&place), "--take-over-store"])
+        .args(["--config", path_text(config)])
         .output()
         .await;
     let restored: Outcome = restored.expect("the binary starts").into();

@@ -6,12 +6,10 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::Coverage;
-use cratekeeper_tests::{Client, Node, Package, Setup, figure, wait_until_within, within};
+use cratekeeper_tests::{Client, Ground, Node, Package, Setup, figure, wait_until_within, within};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
-
-use crate::ground::Ground;
 
 const CLIENTS_OF_EACH_KIND: usize = 100;
 /// Fewer than the upload slots of a node, so that other clients can still upload.

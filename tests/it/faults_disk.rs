@@ -5,11 +5,9 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::{self, Coverage, Inject, SmallDisk, failing_log_writes, sabotaged};
 use cratekeeper_tests::{
-    Client, Package, Setup, figure, wait_for_within, wait_until_within, within,
+    Client, FAULT_LOG_LEVEL, Ground, Package, Setup, Workload, assert_nothing_lost, figure,
+    wait_for_within, wait_until_within, within,
 };
-
-use crate::ground::{Ground, LOG};
-use crate::workload::{Workload, assert_nothing_lost};
 
 const CLIENTS: usize = 4;
 const MIB: u64 = 1024 * 1024;
@@ -27,7 +25,7 @@ async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
     let setup = Setup::nodes(3)
         .balanced()
         .in_networks(bridge)
-        .set("log.level", LOG)
+        .set("log.level", FAULT_LOG_LEVEL)
         .set("node.disk_reserve_bytes", (RESERVE_MIB * MIB).cast_signed());
     let cluster = setup
         .quick_elections()

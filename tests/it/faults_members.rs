@@ -6,13 +6,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use cratekeeper_tests::lab::{Coverage, Cut, Seed, rounds};
-use cratekeeper_tests::{Client, Cluster, Package, Setup, figure};
+use cratekeeper_tests::{
+    CargoAtWork, Client, Cluster, Ground, Package, Setup, Workload, assert_nothing_lost, figure,
+};
 use futures::future::join_all;
 use reqwest::Method;
 use tokio::task::JoinHandle;
-
-use crate::ground::Ground;
-use crate::workload::{CargoAtWork, Workload, assert_nothing_lost};
 
 const CLIENTS: usize = 4;
 

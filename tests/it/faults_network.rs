@@ -4,10 +4,10 @@
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::{Coverage, Cut, Link, Narrow, Weather, rounds};
-use cratekeeper_tests::{Client, Namespace, Package, Setup, figure, wait_until, within};
-
-use crate::ground::Ground;
-use crate::workload::{CargoAtWork, Workload, assert_nothing_lost, longest_gap};
+use cratekeeper_tests::{
+    CargoAtWork, Client, Ground, Namespace, Package, Setup, Workload, assert_nothing_lost, figure,
+    longest_gap, wait_until, within,
+};
 
 const CLIENTS: usize = 4;
 

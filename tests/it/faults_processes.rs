@@ -4,11 +4,11 @@
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::{Coverage, Seed, rounds};
-use cratekeeper_tests::{Package, Setup, figure, within};
+use cratekeeper_tests::{
+    Acknowledged, CargoAtWork, Ground, Package, Setup, Workload, assert_nothing_lost, figure,
+    within,
+};
 use reqwest::Method;
-
-use crate::ground::Ground;
-use crate::workload::{Acknowledged, CargoAtWork, Workload, assert_nothing_lost};
 
 const CLIENTS: usize = 4;
 const KILLS: usize = 3;

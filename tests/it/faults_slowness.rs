@@ -5,12 +5,10 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::{self, slow_syncs};
 use cratekeeper_tests::{
-    Client, Cluster, Package, Setup, WAIT_TIMEOUT, figure, wait_until, within,
+    Client, Cluster, FAULT_LOG_LEVEL, Package, Setup, WAIT_TIMEOUT, figure, wait_until, within,
 };
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
-
-use crate::ground::LOG;
 
 const PAUSES: usize = 20;
 const PAUSE: Duration = Duration::from_secs(2);
@@ -160,7 +158,8 @@ async fn nodes_that_are_paused_again_and_again_elect_a_leader() {
 }
 
 async fn start(setup: Setup) -> Cluster {
-    let setup = setup.set("registry.read_access", "authenticated").set("log.level", LOG);
+    let setup =
+        setup.set("registry.read_access", "authenticated").set("log.level", FAULT_LOG_LEVEL);
     let cluster = setup.quick_elections().start().await;
     let stored = Package::new("stored", "1.0.0");
     cluster.admin().publish(&stored).await.expect_ok("a file");

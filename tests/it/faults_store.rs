@@ -6,11 +6,10 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use cratekeeper_tests::lab::{self, Coverage, FaultyStore, StoreFault, rounds};
 use cratekeeper_tests::{
-    Bridge, Client, Package, S3Server, Scratch, Setup, figure, wait_until_within, within,
+    Bridge, Client, FAULT_LOG_LEVEL, Ground, Package, S3Server, Scratch, Setup, figure,
+    wait_until_within, within,
 };
 use reqwest::Method;
-
-use crate::ground::{Ground, LOG};
 
 /// Number of concurrent publishes under each fault.
 const CONCURRENT_PUBLISHES: usize = 12;
@@ -44,7 +43,7 @@ async fn over_a_faulty_store(
         .balanced()
         .in_networks(bridge)
         .set("tarballs.timeout_seconds", 6)
-        .set("log.level", LOG)
+        .set("log.level", FAULT_LOG_LEVEL)
         .store(store);
     let cluster = setup.quick_elections().start_in(scratch).await;
     let ground = Ground::of(name, cluster).await;

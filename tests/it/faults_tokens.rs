@@ -4,11 +4,9 @@
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::{Coverage, Cut, rounds};
-use cratekeeper_tests::{Client, Package, Setup, figure, wait_until_within};
+use cratekeeper_tests::{Client, Ground, Package, Setup, figure, wait_until_within};
 use reqwest::Method;
 use serde_json::json;
-
-use crate::ground::Ground;
 
 const PATH: &str = "/index/config.json";
 const TRUST_SECONDS: u64 = 5;

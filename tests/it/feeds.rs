@@ -8,8 +8,6 @@ use cratekeeper_tests::{
 };
 use reqwest::Method;
 
-use crate::packages::all_formats::publish as publish_package;
-
 const FEED: &str = "/feed.atom";
 
 #[tokio::test(flavor = "multi_thread")]
@@ -82,7 +80,7 @@ async fn publish_all(admin: &Client, alice: &Client, bob: &Client) {
     ] {
         client.send(method, &path, body).await.expect_ok(&path);
     }
-    let published = publish_package(admin, "maven", "kit").await;
+    let published = admin.publish_sample("maven", "kit").await;
     assert!(published.status < 300, "{}", published.text());
     // Builds cannot use an artifact that only has a description.
     let incomplete = titles(admin, FEED).await;

@@ -1,12 +1,13 @@
 //! Broken frames, contradictory JSON and invalid tokens. Each request gets the right status and an error message, and nothing is stored.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Answer, Client, Cluster, NO_TOKEN, Package, Setup, figure, frame, frame_claiming, wait_until,
+    Answer, Client, Cluster, NO_TOKEN, Package, Setup, figure, files_below, frame, frame_claiming,
+    wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -54,7 +55,7 @@ impl Attack {
     }
 
     fn stored_tarballs(&self) -> BTreeSet<PathBuf> {
-        let store = self.cluster.scratch.path().join("tarballs");
+        let store = self.cluster.store();
         let mut files = BTreeSet::new();
         files_below(&store, &mut files);
         // Nodes count downloads and test their writes there, at any time.
@@ -98,18 +99,6 @@ impl Attack {
         figure(&format!("{what} refused"), self.tried);
         figure(&format!("peak memory of the node under {what}, MiB"), peak >> 20);
         assert!(peak < MEMORY_BYTES_MAX, "{} MiB", peak >> 20);
-    }
-}
-
-/// Collects all files below a directory.
-pub(crate) fn files_below(directory: &Path, files: &mut BTreeSet<PathBuf>) {
-    for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
-        let path = entry.path();
-        if path.is_dir() {
-            files_below(&path, files);
-        } else {
-            files.insert(path);
-        }
     }
 }
 

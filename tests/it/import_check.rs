@@ -54,7 +54,7 @@ async fn check_finds_a_changed_file() {
     without_checksum("2");
     let other = ui("1.0.0").file("more.js", "1").tarball();
     old.change("npm", &stage.tarball, |file| file.served = Some(other.into()));
-    let store = stage.cluster.scratch.path().join("tarballs");
+    let store = stage.cluster.store();
     let mut wheel = Wheel::new("acme-kit", "1.0").bytes();
     let stored = file_with(&store, &wheel).expect("the wheel is in the store");
     wheel[40] ^= 1;

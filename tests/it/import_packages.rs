@@ -96,7 +96,7 @@ async fn imports_keep_dates_and_marks() {
 /// Uses the token of the import, so that only the history can tell these changes from its own.
 async fn people_change_the_package(stage: &NpmStage) {
     let (cluster, admin) = (&stage.cluster, stage.cluster.admin());
-    admin.publish_npm(&ui("4.0.0")).await.expect_ok("a publish");
+    admin.publish(&ui("4.0.0")).await.expect_ok("a publish");
     let tag = admin.delete("/npm/-/package/@acme/ui/dist-tags/next").await;
     tag.expect_ok("removing a tag");
     for command in [

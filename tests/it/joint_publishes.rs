@@ -8,13 +8,12 @@ use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{
     Answer, Cargo, Client, Cluster, NO_TOKEN, Outcome, Package, Reply, Setup, Upstream, amount,
-    cratekeeper, wait_until,
+    cratekeeper, mirroring_crates, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use crate::kill_points::ends_at;
-use crate::mirror::mirroring;
 
 const PUBLISH: &str = "/api/v1/publish";
 /// Number of crates in the workspace. Each depends on the one before it.
@@ -186,7 +185,7 @@ async fn all_rejections_are_reported() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upstream_without_answers_does_not_delay_large_releases() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     // Otherwise, no new name would be sent to the upstream.
     let allow = ["policy", "allow", "crates-io/*", "--rule", "private_names"];
     let allow = [&allow[..], &["--reason", "copies"]].concat();

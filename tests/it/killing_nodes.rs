@@ -1,8 +1,6 @@
 //! Nodes are killed without warning while clients publish. No acknowledged write is lost, and cargo does not notice.
 
-use cratekeeper_tests::{Setup, figure};
-
-use crate::workload::{CargoAtWork, Workload, assert_nothing_lost, longest_gap};
+use cratekeeper_tests::{CargoAtWork, Setup, Workload, assert_nothing_lost, figure, longest_gap};
 
 const CLIENTS: usize = 4;
 const PUBLISHES_BETWEEN: usize = 60;

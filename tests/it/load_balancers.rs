@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Balancer, Client, Cluster, FileServer, Package, Reply, free_port, wait_until,
+    Balancer, Client, Cluster, FileServer, Package, Reply, free_port, mirroring_files, wait_until,
 };
 use futures::future::join_all;
 use reqwest::{Method, Response};
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-use crate::plain_files::{get, mirroring_files};
+use crate::plain_files::get;
 
 const INDEX: &str = "/index/an/vi/anvils";
 const LARGE_BYTES: usize = 3 << 20;

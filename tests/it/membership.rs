@@ -1,9 +1,7 @@
 //! The command line adds and removes nodes, and a node that lost its volume rejoins as a new member.
 
-use cratekeeper_tests::{Cluster, Package, Setup, wait_until};
+use cratekeeper_tests::{Cluster, Package, Setup, Workload, assert_nothing_lost, wait_until};
 use serde_json::Value;
-
-use crate::workload::{Workload, assert_nothing_lost};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_node_grows_to_five_and_shrinks_again() {

@@ -29,26 +29,17 @@ mod young_versions;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use cratekeeper_domain::{Checksum, index_path};
+use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{
-    Answer, CRATES_IO, Cargo, Client, Cluster, Package, Setup, Upstream, wait_for,
+    Answer, CRATES_IO, Cargo, Client, Cluster, Package, Upstream, mirrored_index_path, wait_for,
 };
 use reqwest::Method;
-use serde_json::{Value, json};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 use toml::Table;
 
 pub(crate) use corrupt_tarballs::corrupt_tarballs_never_arrive;
 pub(crate) use retractions::one_answer_removes_nothing;
 pub(crate) use verdicts::{denying, rules_apply_to_stored_tarballs};
-
-/// Nodes that mirror this upstream as `crates-io`.
-pub(crate) fn mirroring(nodes: usize, upstream: &Upstream) -> Setup {
-    Setup::nodes(nodes).set("upstream.crates-io", upstream.settings())
-}
 
 /// The settings of a mirror that sends no requests to this upstream.
 fn offline_settings(upstream: &Upstream) -> Table {
@@ -57,45 +48,10 @@ fn offline_settings(upstream: &Upstream) -> Table {
     settings
 }
 
-/// The path of an index file in the mirror.
-pub(crate) fn file_path(name: &str) -> String {
-    let path = index_path(&name.to_lowercase());
-    format!("/upstream/crates-io/index/{path}")
-}
-
-/// The path of a tarball in the mirror.
-pub(crate) fn tarball_path(name: &str, version: &str) -> String {
-    format!("/upstream/crates-io/crates/{name}/{version}/download")
-}
-
 /// Cargo that uses the mirror at `url` instead of the public registry.
 fn cargo_with_mirror(cluster: &Cluster, who: &str, url: &str) -> Cargo {
     let index = format!("sparse+{url}/upstream/crates-io/index/");
     Cargo::replacing_crates_io(&cluster.scratch, who, &index)
-}
-
-/// A time in the past, as index files contain it.
-pub(crate) fn ago(time: Duration) -> String {
-    let time = OffsetDateTime::now_utc() - time;
-    let time = time.replace_nanosecond(0).expect("a whole second");
-    time.format(&Rfc3339).expect("a time of these days")
-}
-
-/// Replaces the rules with those of a policy file. Returns what the command line says.
-pub(crate) async fn apply(cluster: &Cluster, policy: &str, options: &[&str]) -> String {
-    let file = cluster.scratch.path().join("policy.toml");
-    fs::write(&file, policy).expect("the test's directory is writable");
-    let file = file.display().to_string();
-    let command = ["policy", "apply", &file];
-    cluster.command(&[&command[..], options].concat()).await
-}
-
-/// Replaces the rules through this node.
-pub(crate) async fn set_rules(client: &Client, rules: Value) {
-    let policy = json!({ "rule": rules }).to_string();
-    let path = "/api/v1/policy";
-    let answer = client.send(Method::PUT, path, Some(policy.into())).await;
-    answer.expect_ok("new rules");
 }
 
 /// Returns the version of a package in the lock file of a project.
@@ -141,14 +97,14 @@ dependencies = [
 /// Requests an index file as a client that already has it.
 async fn get_again(client: &Client, known: &Answer, name: &str) -> Answer {
     let etag = known.header("etag").expect("an index file has an ETag");
-    let (path, headers) = (file_path(name), [("if-none-match", etag)]);
+    let (path, headers) = (mirrored_index_path(name), [("if-none-match", etag)]);
     let answer = client.try_send(Method::GET, &path, None, &headers).await;
     answer.unwrap_or_else(|error| panic!("{path}: {error:?}"))
 }
 
 /// Returns the text of an index file after the node has asked the upstream for it.
 async fn checked_file(client: &Client, name: &str) -> String {
-    let known = client.get(&file_path(name)).await.expect_ok(name);
+    let known = client.get(&mirrored_index_path(name)).await.expect_ok(name);
     // Only answers that did not need the upstream have an age.
     if known.header("age").is_none() {
         return known.text();

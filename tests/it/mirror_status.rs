@@ -3,12 +3,11 @@
 use cratekeeper_tests::{
     Client, Cluster, GoUpstream, ImageContent, ImageUpstream, NpmPackage, NpmUpstream, OsvDatabase,
     OsvReport, Outcome, Package, PypiUpstream, Reply, Upstream, Wheel, avoid_midnight, digest_of,
-    wait_for, wait_until,
+    mirrored_crate_path, mirroring_npm, npm_tarball_path, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 
-use crate::public::{mirroring_npm, set_rules};
-use crate::{mirror, public, public_python};
+use crate::public_python;
 
 const PACKAGES: &str = "/api/v1/upstreams/packages";
 
@@ -121,8 +120,8 @@ async fn downloads_are_listed(
     let crate_bytes = crates.add(&Package::new("serde", "1.0.0")).len();
     hub.add("library/nginx", "1", &image);
     let mut paths = vec![
-        public::tarball_path(&package),
-        mirror::tarball_path("serde", "1.0.0"),
+        npm_tarball_path(&package),
+        mirrored_crate_path("serde", "1.0.0"),
         "/v2/hub/library/nginx/manifests/1".to_owned(),
     ];
     paths.extend(
@@ -161,8 +160,8 @@ async fn one_command_shows_everything(cluster: &Cluster, npm: &NpmUpstream) {
         {"name": "no padding", "deny": {"package": "npm:left-*"}},
         {"name": "only Python", "deny": {"package": "pypi:left-*"}},
     ]);
-    set_rules(&admin, rules).await;
-    assert_eq!(admin.get(&public::tarball_path(&package)).await.status, 403);
+    admin.set_rules(rules).await;
+    assert_eq!(admin.get(&npm_tarball_path(&package)).await.status, 403);
 
     let shown = cluster.command(&["upstream", "show", "npm"]).await;
     for part in [

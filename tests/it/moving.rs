@@ -6,11 +6,10 @@ mod projects;
 
 use std::fs;
 
-use cratekeeper_tests::{NpmPackage, NpmUpstream, OldProduct, Outcome, Setup};
+use cratekeeper_tests::{NpmPackage, NpmUpstream, OldProduct, Outcome, Setup, mirroring_npm};
 
 use self::company::{Company, Plan};
 use self::projects::Paths;
-use crate::public::mirroring_npm;
 
 /// Maven 4 is installed together with the plugins of both versions.
 const FOR_MAVEN: [&str; 2] = ["mvn4", "javac"];

@@ -7,11 +7,12 @@ mod npm;
 mod python;
 mod repeated_files;
 
-use cratekeeper_tests::{Answer, Client, ClientNetwork, Cluster, Visitor, wait_until};
+use cratekeeper_tests::{
+    Answer, Client, ClientNetwork, Cluster, Visitor, serving_all_formats, wait_until,
+};
 use serde_json::Value;
 
 use crate::imported_versions::Old;
-use crate::packages::all_formats::serving_all_formats;
 
 const TABS: [&str; 7] =
     ["overview", "versions", "changes", "dependencies", "dependents", "files", "history"];

@@ -3,12 +3,10 @@
 pub(crate) mod tokens;
 
 use cratekeeper_tests::{
-    Answer, Client, Cluster, NO_TOKEN, NpmPackage, NpmUpstream, PypiUpstream, Setup, Wheel,
-    raw_exchange, upload_form, wait_until,
+    Answer, Client, Cluster, MANAGED_FORMATS, NO_TOKEN, NpmPackage, NpmUpstream, PypiUpstream,
+    Setup, Wheel, raw_exchange, serving_all_formats, upload_form, wait_until,
 };
 use reqwest::Method;
-
-use crate::packages::all_formats::{MANAGED_FORMATS, publish, serving_all_formats};
 
 /// Format, beginning of the host name, and path of each address.
 const ADDRESSES: [(&str, &str, &str); 9] = [
@@ -69,7 +67,7 @@ async fn assert_reads(client: &Client, name: &str, status: u16) {
 async fn publish_all(cluster: &Cluster, name: &str) {
     let client = nexus(cluster, &cluster.admin_token);
     for format in MANAGED_FORMATS {
-        let answer = publish(&client, format, name).await;
+        let answer = client.publish_sample(format, name).await;
         assert!(answer.status < 300, "{format}: {}", answer.text());
     }
 }
@@ -141,7 +139,7 @@ async fn documents_spell_tarballs_as_the_old_product(cluster: &Cluster) {
 /// Gitea writes the name of a tarball in lower case.
 async fn versions_keep_their_capital_letters(cluster: &Cluster) {
     let package = NpmPackage::new("@acme/next", "1.0.0-RC1");
-    let published = cluster.admin().publish_npm(&package).await;
+    let published = cluster.admin().publish(&package).await;
     published.expect_ok("publish");
     let registry = format!("{}/api/packages/acme/npm", url(cluster, "git"));
     let locked = format!("{registry}/%40acme%2Fnext/-/1.0.0-RC1/next-1.0.0-rc1.tgz");

@@ -34,7 +34,7 @@ pub(crate) fn unmount_store(cluster: &mut Cluster, place: usize) -> PathBuf {
 
 pub(crate) fn mount_store(cluster: &Cluster, mount: &Path) {
     fs::remove_dir_all(mount).expect("the mount point can go");
-    symlink(cluster.scratch.path().join("tarballs"), mount).expect("links");
+    symlink(cluster.store(), mount).expect("links");
 }
 
 pub(crate) fn copy(from: &Path, to: &Path) {
@@ -164,7 +164,7 @@ async fn a_node_serves_the_index_until_its_share_is_there(cluster: &mut Cluster,
     assert_eq!(why.status, 503, "{}", why.text());
     assert!(why.text().contains("is the volume mounted?"), "{}", why.text());
 
-    symlink(cluster.scratch.path().join("tarballs"), &share).expect("links");
+    symlink(cluster.store(), &share).expect("links");
     wait_until("uploads", async || cluster.nodes[1].probe("/readyz/write").await).await;
     publish(cluster, 1, "kept", "1.2.0").await;
 }

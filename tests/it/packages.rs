@@ -23,13 +23,9 @@ pub(crate) mod rows;
 pub(crate) mod space;
 mod turned_off;
 
-pub(crate) use copies::{
-    a_lost_file_is_named, a_lost_machine_gets_its_packages_back, lose_and_restore, rebuild,
-    serving_everything, serving_older_formats,
-};
-pub(crate) use npm::{LOG_IN as NPM_LOG_IN, outdated_documents_change_nothing, serving_npm};
-pub(crate) use objects::{objects_in, store_of};
+pub(crate) use copies::{a_lost_file_is_named, a_lost_machine_gets_its_packages_back, rebuild};
+pub(crate) use npm::{LOG_IN as NPM_LOG_IN, outdated_documents_change_nothing};
 pub(crate) use python::{
-    a_node_without_a_majority_does_not_redirect, serving_python,
-    wheels_keep_their_name_and_content, with_public_index,
+    a_node_without_a_majority_does_not_redirect, wheels_keep_their_name_and_content,
+    with_public_index,
 };

@@ -4,11 +4,11 @@ use std::fs;
 
 use bytes::Bytes;
 use cratekeeper_domain::index_path;
-use cratekeeper_tests::{Client, Cluster, Package, Setup, Upstream, amount, seed};
+use cratekeeper_tests::{
+    Client, Cluster, Package, Setup, Upstream, amount, mirroring_crates, seed,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
-
-use crate::mirror::mirroring;
 
 const NAMES: [&str; 2] = ["anvils", "Iron-Bolts"];
 
@@ -132,7 +132,7 @@ async fn past_indexes_protect_like_the_current_one() {
     for version in ["1.0.0", "1.1.0"] {
         upstream.add(&Package::new("mirrored", version));
     }
-    let setup = mirroring(1, &upstream).set("registry.read_access", "authenticated");
+    let setup = mirroring_crates(1, &upstream).set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
     let admin = cluster.admin();
     past_files_have_the_yanks_of_their_time(&cluster).await;

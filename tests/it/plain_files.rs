@@ -15,19 +15,8 @@ mod upstream_requests;
 mod upstream_rules;
 mod version_folders;
 
-use cratekeeper_tests::{Answer, Client, FileServer, Setup};
+use cratekeeper_tests::{Answer, Client};
 use reqwest::Method;
-
-/// Nodes that store the company's own files.
-pub(crate) fn serving_files(nodes: usize) -> Setup {
-    Setup::nodes(nodes).set("packages.formats", vec!["file"])
-}
-
-/// Nodes that also mirror this server as the upstream `debian`, of the kind `apt`. For further upstreams, add
-/// `.set("upstream.NAME", server.settings(kind))`.
-pub(crate) fn mirroring_files(nodes: usize, upstream: &FileServer) -> Setup {
-    serving_files(nodes).set("upstream.debian", upstream.settings(Some("apt")))
-}
 
 /// Requests a file of the upstream `debian`.
 pub(crate) async fn get(client: &Client, path: &str) -> Answer {

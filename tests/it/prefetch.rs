@@ -4,12 +4,9 @@ mod ordinary_files;
 
 use cratekeeper_tests::{
     ClientNetwork, Gem, GemUpstream, GoUpstream, ImageUpstream, MavenUpstream, NpmPackage,
-    NpmUpstream, PypiUpstream, Setup, UpstreamFault, Wheel, wait_until,
+    NpmUpstream, PypiUpstream, Setup, UpstreamFault, Wheel, small_index, wait_until,
 };
 use serde_json::json;
-
-use crate::images::small_index;
-use crate::public::set_rules;
 
 /// The clients write their lock files without the registry.
 const LOCK: &str = "set -e
@@ -105,7 +102,7 @@ async fn a_prefetch_names_what_is_refused_or_missing() {
         .set("upstream.hub", hub.settings());
     let cluster = setup.start().await;
     let rule = json!({"name": "not this", "deny": {"package": "maven:org.example:bad"}});
-    set_rules(&cluster.admin(), json!([rule])).await;
+    cluster.admin().set_rules(json!([rule])).await;
     let write = |name: &str, text: &str| {
         let path = cluster.scratch.path().join(name);
         std::fs::write(&path, text).expect("the test's directory is writable");

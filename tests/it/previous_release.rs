@@ -4,20 +4,16 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Client, Cluster, NpmPackage, NpmUpstream, Package, Setup, cratekeeper, older_release,
-    previous_release,
+    Client, Cluster, FORMATS, MANAGED_FORMATS, NpmPackage, NpmUpstream, Package, Setup,
+    cratekeeper, mirroring_npm, npm_tarball_path, older_release, previous_release, sample_id,
+    sample_paths, serving_everything, small_image,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use crate::backups::run_release;
 use crate::closed_registries::closed_npm;
-use crate::images::small_image;
-use crate::packages::all_formats::{FORMATS, MANAGED_FORMATS, id, paths, publish};
-use crate::packages::names::versions::published;
-use crate::packages::{lose_and_restore, serving_everything};
-use crate::public::{list, mirroring_npm, tarball_path, use_version, versions};
-use crate::rebuild::verified;
+use crate::public::{list, versions};
 
 /// The highest feature level of the previous release.
 pub(crate) const PREVIOUS_LEVEL: u32 = 21;
@@ -79,7 +75,7 @@ impl Release {
 async fn switch(cluster: &mut Cluster, binary: Option<&Path>) {
     let node = &mut cluster.nodes[0];
     node.stop().await;
-    verified(node, "before a change of the release").await;
+    node.verify_derived_data("before a change of the release").await;
 
     node.use_binary(binary);
     node.start_and_wait().await;
@@ -95,17 +91,17 @@ async fn run(program: &Path, cluster: &Cluster, arguments: &[&str]) -> String {
 /// Publishes a package with this name in each format.
 async fn publish_everywhere(admin: &Client, formats: &[&str], name: &str) {
     for format in formats {
-        let answer = publish(admin, format, name).await;
+        let answer = admin.publish_sample(format, name).await;
         assert!(answer.status < 300, "{format}: {}", answer.text());
     }
-    published(admin, name, "1.0.0").await;
+    admin.must_publish(name, "1.0.0").await;
     admin.image(IMAGE).push(name, &small_image(1)).await;
 }
 
 /// Returns the files of these packages. It requests their lists, too, but each release renders those in its own way.
 async fn download(admin: &Client, formats: &[&str], name: &str) -> Vec<Bytes> {
     let mut files = vec![admin.download(name, "1.0.0").await.expect_ok(name).body];
-    for path in formats.iter().flat_map(|format| paths(format, name)) {
+    for path in formats.iter().flat_map(|format| sample_paths(format, name)) {
         let answer = admin.get(&path).await.expect_ok(&path);
         if path.contains("1.0") && !path.contains(".gemspec") {
             files.push(answer.body);
@@ -163,8 +159,8 @@ async fn an_upgrade_keeps_owners_read_permissions_and_revocations(old: &Release)
     let mut cluster = setup.binary(&old.binary).start().await;
     let admin = cluster.admin();
     let (alice, bob) = (admin.publisher("alice").await, admin.publisher("bob").await);
-    published(&alice, "anvils", "1.0.0").await;
-    published(&alice, "secret", "1.0.0").await;
+    alice.must_publish("anvils", "1.0.0").await;
+    alice.must_publish("secret", "1.0.0").await;
     let readers = json!({"readers": ["alice"]}).to_string().into();
     let limited = admin.send(Method::PUT, "/api/v1/limits/secret", Some(readers));
     limited.await.expect_ok("a read permission");
@@ -175,7 +171,7 @@ async fn an_upgrade_keeps_owners_read_permissions_and_revocations(old: &Release)
 
     switch(&mut cluster, None).await;
 
-    published(&alice, "anvils", "1.1.0").await;
+    alice.must_publish("anvils", "1.1.0").await;
     let update = Package::new("anvils", "2.0.0");
     assert_eq!(bob.publish(&update).await.status, 403);
     assert_eq!(alice.download("secret", "1.0.0").await.status, 200);
@@ -193,7 +189,7 @@ async fn a_released_backup_restores_the_packages_of_all_formats(old: &Release) {
     run(&old.binary, &cluster, &["backup", "create", "--to", &place]).await;
 
     cluster.nodes[0].kill();
-    lose_and_restore(&mut cluster, &place).await;
+    cluster.lose_and_restore(&place).await;
     cluster.nodes[0].use_binary(None);
     cluster.nodes[0].start_and_wait().await;
 
@@ -209,13 +205,13 @@ async fn an_upgraded_mirror_serves_its_files_without_the_upstream(old: &Release)
     let mut cluster = mirroring_npm(1, &upstream).binary(&old.binary).start().await;
     let package = NpmPackage::new("left-pad", "1.0.0");
     let tarball = upstream.add(&package);
-    use_version(&cluster, &package).await;
+    cluster.use_version(&package).await;
 
     drop(upstream);
     switch(&mut cluster, None).await;
 
     let admin = cluster.admin();
-    assert_eq!(admin.get(&tarball_path(&package)).await.body, tarball);
+    assert_eq!(admin.get(&npm_tarball_path(&package)).await.body, tarball);
     assert_eq!(versions(&list(&admin, "left-pad").await), ["1.0.0"]);
 }
 
@@ -224,7 +220,7 @@ async fn a_released_bundle_can_be_imported(old: &Release) {
     let open = mirroring_npm(1, &upstream).binary(&old.binary).start().await;
     let package = NpmPackage::new("left-pad", "1.0.0");
     let tarball = upstream.add(&package);
-    use_version(&open, &package).await;
+    open.use_version(&package).await;
     let bundle = open.scratch.path().join("bundle").display().to_string();
     run(&old.binary, &open, &["upstream", "export", "--to", &bundle]).await;
 
@@ -232,14 +228,14 @@ async fn a_released_bundle_can_be_imported(old: &Release) {
     closed.command(&["upstream", "import", &bundle]).await;
 
     let admin = closed.admin();
-    assert_eq!(admin.get(&tarball_path(&package)).await.body, tarball);
+    assert_eq!(admin.get(&npm_tarball_path(&package)).await.body, tarball);
     assert_eq!(versions(&list(&admin, "left-pad").await), ["1.0.0"]);
 }
 
 async fn the_released_cli_manages_this_release(old: &Release) {
     let cluster = serving_everything().start().await;
     // The CLI must also tolerate a format that it does not know.
-    published(&cluster.admin(), &id("file", "firmware"), "1.0.0").await;
+    cluster.admin().must_publish(&sample_id("file", "firmware"), "1.0.0").await;
     manage(&old.binary, &cluster, old.formats).await;
 }
 
@@ -255,7 +251,7 @@ async fn manage(program: &Path, cluster: &Cluster, formats: &[&str]) {
 
     let listed = run("package list").await;
     for format in formats {
-        assert!(listed.contains(&id(format, "kit")), "{listed}");
+        assert!(listed.contains(&sample_id(format, "kit")), "{listed}");
     }
 
     run("package yank kit 1.0.0").await;

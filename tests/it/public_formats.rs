@@ -2,14 +2,13 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Client, Cluster, GoUpstream, MavenUpstream, UpstreamFault, zip};
-use reqwest::Method;
+use cratekeeper_tests::{
+    Client, Cluster, GoUpstream, MavenUpstream, TestPackage, UpstreamFault, mirroring_maven,
+};
 use serde_json::json;
 use time::{Duration, OffsetDateTime};
 
-use crate::public::bad_files::store;
-use crate::public::{nodes, recorded, set_rules};
-use crate::public_maven::{deploy, get, listed, mirroring_maven};
+use crate::public_maven::{deploy, get, listed};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hidden_packages_stay_missing_while_the_upstream_is_down() {
@@ -55,9 +54,7 @@ async fn hidden_packages_stay_missing_while_the_upstream_is_down() {
 /// No namespace contains them.
 async fn publish_hidden_packages(admin: &Client) {
     deploy(admin, "org.shop:secret:1.0", &[]).await;
-    let archive = zip(&[("go.mod", "module example.org/secret\n")]);
-    let path = "/go/example.org/secret/@v/v1.0.0.zip";
-    let published = admin.send(Method::PUT, path, Some(archive.into())).await;
+    let published = admin.publish(&TestPackage::new("go:example.org/secret", "1.0.0")).await;
     assert_eq!(published.status, 201, "{}", published.text());
     for id in ["maven:org.shop:secret", "go:example.org%2Fsecret"] {
         let (limit, readers) = (format!("/api/v1/limits/{id}"), json!({"readers": []}));
@@ -77,7 +74,7 @@ async fn paths_above_namespaces_stay_here(cluster: &Cluster, go: &GoUpstream) {
 async fn rules_know_the_same_on_all_nodes_and_after_a_restore() {
     let upstream = MavenUpstream::start().await;
     let mut cluster = mirroring_maven(3, &upstream).start().await;
-    let (admin, clients) = (cluster.admin(), nodes(&cluster));
+    let (admin, clients) = (cluster.admin(), cluster.admins());
     let [first, old, young] = ["0.9", "1.0", "2.0"].map(|it| format!("org.example:kit:{it}"));
     let last_week = OffsetDateTime::now_utc() - Duration::days(7);
     upstream.publish(&first, &[]);
@@ -86,19 +83,19 @@ async fn rules_know_the_same_on_all_nodes_and_after_a_restore() {
     // The first node keeps a record that lacks the young version.
     get(&clients[0], &old, ".jar").await.expect_ok(&old);
     get(&clients[1], &young, ".jar").await.expect_ok(&young);
-    recorded(&admin, "public_file_used", 2).await;
+    admin.recorded("public_file_used", 2).await;
     let rule = json!({"name": "young", "deny": {"younger_than": "30d"}});
-    set_rules(&admin, json!([rule])).await;
+    admin.set_rules(json!([rule])).await;
     cluster.wait_converged().await;
     for client in &clients {
         assert_eq!(get(client, &young, ".jar").await.status, 403);
     }
 
     let rule = json!({"name": "new", "deny": {"new_package": "30d"}});
-    set_rules(&admin, json!([rule])).await;
+    admin.set_rules(json!([rule])).await;
     cluster.wait_converged().await;
     cluster.nodes[2].stop().await;
-    let documents = store(&cluster).join("public/documents");
+    let documents = cluster.store().join("public/documents");
     fs::rename(documents, cluster.scratch.path().join("lost")).expect("the store is writable");
     cluster.nodes[2].start_and_wait().await;
     cluster.wait_converged().await;
@@ -113,7 +110,7 @@ async fn the_first_download_knows_the_license(cluster: &Cluster, upstream: &Mave
     let admin = cluster.admin();
     for (license, status) in [("MIT", 200), ("Apache-2.0", 403)] {
         let conditions = json!({"license_outside": [license], "package": "maven:*"});
-        set_rules(&admin, json!([{"name": "licenses", "deny": conditions}])).await;
+        admin.set_rules(json!([{"name": "licenses", "deny": conditions}])).await;
         cluster.wait_converged().await;
         // Only the JARs of these versions were stored before the rule.
         for (version, ending) in [("1.0", ".jar"), ("2.0", ".pom")] {
@@ -123,7 +120,7 @@ async fn the_first_download_knows_the_license(cluster: &Cluster, upstream: &Mave
         for (version, endings) in [(1, [".pom", ".jar"]), (2, [".jar", ".pom"])] {
             let artifact = format!("org.example:license{status}:{version}");
             upstream.publish(&artifact, &[]);
-            for (client, ending) in nodes(cluster).iter().zip(endings) {
+            for (client, ending) in cluster.admins().iter().zip(endings) {
                 let answer = get(client, &artifact, ending).await;
                 assert_eq!(answer.status, status, "{artifact}{ending}");
             }
@@ -138,7 +135,7 @@ async fn offline_lists_have_only_versions_that_builds_can_use() {
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
     // New versions of Go would be too young.
-    set_rules(&admin, json!([])).await;
+    admin.set_rules(json!([])).await;
     for (artifact, ending) in [("kit:1", ".jar"), ("kit:2", ".pom"), ("bom:1", ".pom")] {
         let used = format!("org.example:{artifact}");
         maven.publish(&used, &[]);

@@ -10,16 +10,10 @@ mod short_lists;
 mod slow_upstreams;
 mod verification;
 
-use cratekeeper_tests::{ClientNetwork, Cluster, GoUpstream, PackageUser, Setup};
+use cratekeeper_tests::{ClientNetwork, Cluster, GoUpstream, PackageUser};
 
 /// Where clients find the database of [`GoUpstream`].
 const DATABASE: &str = "/go/sumdb/sum.example.net";
-
-/// Nodes that own `example.com/acme`, and mirror this upstream as `go`.
-pub(crate) fn mirroring_go(nodes: usize, upstream: &GoUpstream) -> Setup {
-    let serving = Setup::nodes(nodes).set("packages.formats", vec!["go"]);
-    serving.set("upstream.go", upstream.settings())
-}
 
 /// A network in which `go` reaches only the registry.
 pub(crate) struct Office {

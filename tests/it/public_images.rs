@@ -13,14 +13,7 @@ pub(crate) mod tags;
 
 use std::collections::BTreeSet;
 
-use cratekeeper_tests::{Cluster, ImageContent, ImageUpstream, Setup, digest_of, wait_until};
-
-use crate::images::serving_images;
-
-/// Nodes that serve images, and mirror this upstream as `hub`.
-pub(crate) fn mirroring_images(nodes: usize, upstream: &ImageUpstream) -> Setup {
-    serving_images(nodes).set("upstream.hub", upstream.settings())
-}
+use cratekeeper_tests::{Cluster, ImageContent, digest_of, wait_until};
 
 /// Waits until all nodes know the manifests and blobs of these images.
 pub(crate) async fn wait_recorded(cluster: &Cluster, images: &[&ImageContent]) {

@@ -8,15 +8,10 @@ mod files;
 pub(crate) mod names;
 pub(crate) mod rules;
 
-use cratekeeper_tests::{Answer, Client, MavenUpstream, Setup};
+use cratekeeper_tests::{Answer, Client, MavenUpstream};
 use reqwest::Method;
 
-use crate::packages::maven::{serving_maven, texts};
-
-/// Nodes that own `com.acme`, and mirror this upstream as `maven`.
-pub(crate) fn mirroring_maven(nodes: usize, upstream: &MavenUpstream) -> Setup {
-    serving_maven(nodes).set("upstream.maven", upstream.settings())
-}
+use crate::packages::maven::texts;
 
 /// Returns the path of a file in the registry.
 fn path(artifact: &str, ending: &str) -> String {

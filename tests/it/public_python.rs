@@ -17,20 +17,11 @@ mod releases;
 pub(crate) mod rules;
 mod several_upstreams;
 
-use cratekeeper_tests::{
-    Answer, Client, Cluster, PypiUpstream, PythonFile, Setup, wait_for, wait_until,
-};
+use cratekeeper_tests::{Answer, Client, Cluster, PypiUpstream, PythonFile, wait_for, wait_until};
 use reqwest::{Method, Url};
 use serde_json::Value;
 
-use crate::packages::serving_python;
-
 const ACCEPT_JSON: (&str, &str) = ("accept", "application/vnd.pypi.simple.v1+json");
-
-/// Nodes that own `acme-*`, and mirror this upstream as `pypi`.
-pub(crate) fn mirroring_python(nodes: usize, upstream: &PypiUpstream) -> Setup {
-    serving_python(nodes).set("upstream.pypi", upstream.settings())
-}
 
 pub(crate) fn list_path(name: &str) -> String {
     format!("/pypi/simple/{name}/")

@@ -5,16 +5,8 @@ pub(crate) mod lists;
 pub(crate) mod names;
 mod refusals;
 
-use cratekeeper_tests::{
-    Answer, Client, ClientNetwork, Cluster, Gem, GemUpstream, PackageUser, Setup,
-};
+use cratekeeper_tests::{Answer, Client, ClientNetwork, Cluster, Gem, GemUpstream, PackageUser};
 use reqwest::Method;
-
-/// Nodes that own `acme*`, and mirror this upstream as `gems`.
-pub(crate) fn mirroring_gems(nodes: usize, upstream: &GemUpstream) -> Setup {
-    let serving = Setup::nodes(nodes).set("packages.formats", vec!["gem"]);
-    serving.set("upstream.gems", upstream.settings())
-}
 
 /// Machines with Ruby, which reach the registry and the public source.
 struct Office {

@@ -5,12 +5,11 @@ use std::fs;
 use bytes::Bytes;
 use cratekeeper_tests::{
     Cluster, Gem, GemUpstream, GoUpstream, ImageContent, ImageUpstream, MavenUpstream, OsvDatabase,
-    OsvReport, Outcome, Setup, Visitor, WebhookReceiver, wait_until,
+    OsvReport, Outcome, Setup, Visitor, WebhookReceiver, mirroring_images, wait_until,
 };
 
-use crate::public::recorded;
 use crate::public_images::tags::a_young_manifest_waits;
-use crate::public_images::{mirroring_images, wait_recorded};
+use crate::public_images::wait_recorded;
 
 /// A package whose first version is harmless, and whose second one is malware.
 struct Sample {
@@ -77,7 +76,7 @@ async fn malware_of_maven_go_and_ruby_is_refused_shown_and_recalled() {
     for path in samples.iter().flat_map(|it| &it.paths) {
         alice.get(path).await.expect_ok(path);
     }
-    recorded(&cluster.admin(), "public_file_used", 6).await;
+    cluster.admin().recorded("public_file_used", 6).await;
 
     for (id, ecosystem, name, version) in [
         ("MAL-2026-1", "Maven", "org.example:Kit", "1.1"),
@@ -94,7 +93,7 @@ async fn malware_of_maven_go_and_ruby_is_refused_shown_and_recalled() {
         wait_until("the malware is refused", is_refused).await;
         is_shown_and_recalled(&cluster, sample).await;
     }
-    recorded(&cluster.admin(), "public_version_reported", 3).await;
+    cluster.admin().recorded("public_version_reported", 3).await;
     let names = ["org.example:Kit", "example.net/team/Kit", "1.1.0.2-java"];
     is_sent(&receiver, &names).await;
     assert_has(&replay(&cluster).await, &names);
@@ -209,7 +208,7 @@ async fn commands_and_pages_find_the_digest_of_a_public_tag() {
     let alice = cluster.admin().publisher("alice").await;
     let (manifest, tagged) = ("/v2/hub/library/web/manifests/1.27", "hub/library/web:1.27");
     alice.get(manifest).await.expect_ok(manifest);
-    recorded(&cluster.admin(), "public_file_used", 1).await;
+    cluster.admin().recorded("public_file_used", 1).await;
 
     let pinned = format!("hub/library/web@{}", image.digest());
     let overview = page(&cluster, "/upstream/hub/library/web?version=1.27").await;

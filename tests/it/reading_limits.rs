@@ -12,8 +12,6 @@ use serde_json::{Value, json};
 
 use crate::access_matrix::{pages_about_alices, requests_about_alices};
 
-/// Headers that differ between any two responses.
-const UNIQUE_HEADERS: [&str; 3] = ["date", "x-request-id", "x-amz-request-id"];
 /// Spellings of the hidden name, each with a free name of the same length.
 const NAMES: [[&str; 2]; 2] = [["alices", "vacant"], ["Alices", "Vacant"]];
 
@@ -333,22 +331,13 @@ async fn open(visitor: &Visitor, path: &str, form: Option<&[(&str, &str)]>) -> A
 
 /// Returns everything that a client can compare, with the free name in place of the hidden one.
 fn comparable(answer: &Answer) -> String {
-    let text = without_unique_parts(answer);
+    let text = answer.without_unique_parts();
     // Pages suggest names such as `hello-844025` for a first crate, with another number each time.
     let suggested = text.split("hello-");
     let suggested = suggested.map(|part| part.trim_start_matches(|it: char| it.is_ascii_digit()));
     let text = suggested.collect::<Vec<_>>().join("hello-");
     let names = NAMES.iter();
     names.fold(text, |text, [hidden, free]| text.replace(hidden, free))
-}
-
-/// Returns status, headers and body, except for what differs between any two responses.
-pub(crate) fn without_unique_parts(answer: &Answer) -> String {
-    let mut headers = answer.headers.clone();
-    for name in UNIQUE_HEADERS {
-        headers.remove(name);
-    }
-    format!("{} {headers:?} {}", answer.status, answer.text())
 }
 
 async fn change(admin: &Client, method: Method, path: &str, body: Option<Value>) {

@@ -1,6 +1,6 @@
 //! All data that a node serves is derived from its events. A rebuild from the events produces the same bytes.
 
-use cratekeeper_tests::{Client, Cluster, Node, Package, Setup, cratekeeper, figure, seed};
+use cratekeeper_tests::{Client, Cluster, Package, Setup, figure, seed};
 use serde_json::json;
 
 const STEPS: u64 = 400;
@@ -13,27 +13,13 @@ async fn rebuilt_projections_equal_the_live_ones() {
     let (sequence, chain) = cluster.wait_converged().await;
     cluster.nodes[0].stop().await;
 
-    let said = verified(&cluster.nodes[0], &format!("seed {seed}")).await;
+    let said = cluster.nodes[0].verify_derived_data(&format!("seed {seed}")).await;
     assert!(said.contains(&sequence.to_string()), "it counts the events: {said}");
     figure("events folded again and compared", sequence);
 
     // The node starts again with the same history.
     cluster.nodes[0].start_and_wait().await;
     assert_eq!(cluster.wait_converged().await, (sequence, chain));
-}
-
-/// Checks that the derived data of a stopped node matches its history. Returns the output of the command.
-pub(crate) async fn verified(node: &Node, what: &str) -> String {
-    let output = tokio::process::Command::new(cratekeeper())
-        .args(["rebuild", "--verify", "--data-dir"])
-        .arg(&node.directory)
-        .output()
-        .await
-        .expect("the binary starts");
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
-    let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{what}: {said}{errors}");
-    said
 }
 
 /// Publishes, yanks, removes versions, and changes owners, accounts and tokens. `seed` determines the order. Some requests are refused on

@@ -20,13 +20,10 @@ pub(crate) mod unnamed;
 pub(crate) mod withdrawal;
 
 use cratekeeper_tests::{
-    Client, Cluster, IdentityProvider, NpmPackage, NpmUpstream, OsvDatabase, Setup, wait_for,
-    wait_until,
+    Client, Cluster, IdentityProvider, NpmPackage, NpmUpstream, OsvDatabase, Setup, github_job,
+    gitlab_job, mirroring_npm, npm_tarball_path, wait_for, wait_until,
 };
 use serde_json::{Value, json};
-
-use crate::public::{mirroring_npm, recorded, tarball_path};
-use crate::trusted_jobs::{github_job, gitlab_job, trust};
 
 /// Patterns for the packages of all formats.
 const PACKAGES: [&str; 7] = ["*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*"];
@@ -77,7 +74,7 @@ impl Company {
             ("github", json!({"repository_owner": "shop"})),
         ] {
             let pipeline = json!({"login": "builds", "issuer": issuer, "scopes": scopes, "crates": PACKAGES, "claims": claims});
-            trust(&admin, pipeline).await;
+            admin.trust(pipeline).await;
         }
         cluster.wait_converged().await;
         let path = "/api/v1/upstreams/npm/crates/any/1.0.0/users";
@@ -109,11 +106,11 @@ impl Company {
 
     /// Downloads a public version, and waits until the history has its first use.
     pub(crate) async fn download(&self, client: &Client, package: &NpmPackage) {
-        let (admin, path) = (self.cluster.admin(), tarball_path(package));
+        let (admin, path) = (self.cluster.admin(), npm_tarball_path(package));
         client.get(&path).await.expect_ok(&path);
         let stream = format!("public:npm/npm:{}", package.name);
         wait_until("the use is recorded", async || {
-            let uses = recorded(&admin, "public_file_used", 1).await;
+            let uses = admin.recorded("public_file_used", 1).await;
             let mut own = uses.iter().filter(|event| event["stream"] == stream);
             own.any(|event| event.to_string().contains(&format!("\"{}\"", package.version)))
         })

@@ -1,12 +1,13 @@
 //! Every node shows which public versions the policy has refused, and to whom, as far as the caller may know.
 
-use cratekeeper_tests::{Client, Cluster, NO_TOKEN, NpmPackage, Package, wait_for, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, NO_TOKEN, NpmPackage, Package, gitlab_job, wait_for, wait_until,
+};
 use serde_json::{Value, json};
 
-use crate::public::{list, nodes, set_rules};
+use crate::public::list;
 use crate::recall::Services;
 use crate::recall::promise::packages::{Dependency, FORMATS, Upstreams};
-use crate::trusted_jobs::{gitlab_job, trust};
 
 const NPM_FILE: &str = "/npm/pad/-/pad-1.0.0.tgz";
 
@@ -48,12 +49,12 @@ async fn refusals_show_on_every_node() {
     let mut cluster = upstreams.mirrored_by(services.setup(3)).start().await;
     let (admin, gitlab) = (cluster.admin(), &services.gitlab);
     let pipeline = json!({"login": "builds", "issuer": "gitlab", "scopes": ["read"], "claims": {"namespace_path": "shop"}});
-    trust(&admin, pipeline).await;
+    admin.trust(pipeline).await;
     let job = gitlab.job_token(gitlab_job(gitlab, "shop/api"), &cluster.public_url);
     let alice = admin.publisher("alice").await;
     let rule = |name| json!({"name": format!("no {name}"), "deny": {"upstream": name}});
     let names = ["crates-io", "npm", "pypi", "maven", "go", "gems", "hub"];
-    set_rules(&admin, Value::from_iter(names.map(rule))).await;
+    admin.set_rules(Value::from_iter(names.map(rule))).await;
     cluster.wait_converged().await;
 
     each_format_leads_to_its_page(&cluster).await;
@@ -62,7 +63,7 @@ async fn refusals_show_on_every_node() {
         refused(&node.client(alice.token()), NPM_FILE).await;
     }
     let named = ["person admin 1", "person alice 3", "project gitlab:shop/api 1"];
-    for node in nodes(&cluster) {
+    for node in cluster.admins() {
         wait_for_clients(&node, &named).await;
     }
     wait_for_clients(&alice, &["person null 4", "project null 1"]).await;
@@ -140,7 +141,7 @@ async fn a_list_without_a_denied_version_is_marked(cluster: &Cluster, services: 
     for version in ["2.0.0", "2.0.1"] {
         services.npm.add(&NpmPackage::new("is-odd", version));
     }
-    set_rules(&admin, json!([])).await;
+    admin.set_rules(json!([])).await;
     let deny = ["policy", "deny", "npm/is-odd@2.0.1", "--reason", "a test"];
     cluster.command(&deny).await;
     cluster.wait_converged().await;

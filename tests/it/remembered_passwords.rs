@@ -2,11 +2,10 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use cratekeeper_tests::{Answer, Client, Cluster, NO_TOKEN, Setup};
+use cratekeeper_tests::{Answer, Client, Cluster, FORMATS, NO_TOKEN, Setup, sample_paths};
 use reqwest::Method;
 
 use crate::access_matrix::requests_with_a_token;
-use crate::packages::all_formats::{FORMATS, paths, publish};
 
 type Headers = &'static [(&'static str, &'static str)];
 
@@ -68,7 +67,7 @@ async fn websites_cannot_use_the_password_of_a_visitor() {
 
     let client = with_password(&cluster.admin());
     for format in FORMATS {
-        let published = publish(&client, format, "kit").await;
+        let published = client.publish_sample(format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
     }
     let pom = "<project><modelVersion>4.0.0</modelVersion><groupId>com.acme</groupId><artifactId>old</artifactId><version>1.0</version></project>";
@@ -85,9 +84,9 @@ async fn a_token_works_as_the_user_name_in_all_formats() {
     let client = cluster.admin().with_token(&format!("Basic {encoded}"));
 
     for format in FORMATS {
-        let published = publish(&client, format, "kit").await;
+        let published = client.publish_sample(format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
-        client.get(&paths(format, "kit")[0]).await.expect_ok(format);
+        client.get(&sample_paths(format, "kit")[0]).await.expect_ok(format);
     }
     for path in ["/index/config.json", "/v2/", "/feed.atom"] {
         client.get(path).await.expect_ok(path);

@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_domain::{Feature, NEWEST_LEVEL};
 use cratekeeper_tests::{
-    Answer, Balance, Cluster, Package, Setup, figure, older_release, previous_release, wait_until,
+    Answer, Balance, CargoAtWork, Cluster, Package, Setup, figure, older_release, previous_release,
+    wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -16,7 +17,6 @@ use serde_json::json;
 use crate::backups::is_restored_only_by_newer_releases;
 use crate::previous_release::PREVIOUS_LEVEL;
 use crate::traffic::Traffic;
-use crate::workload::CargoAtWork;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rolling_restart_behind_a_default_balancer_fails_no_request() {

@@ -6,8 +6,6 @@ use cratekeeper_tests::{
 use reqwest::Method;
 use serde_json::json;
 
-use crate::packages::all_formats::publish as publish_package;
-
 const DOWNLOADS: usize = 40;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -74,7 +72,7 @@ fn names_on(page: &str) -> Vec<String> {
 async fn all_formats_are_results(cluster: &Cluster, alice: &Client) {
     let admin = cluster.admin();
     let package = NpmPackage::new("@acme/json", "1.0.0");
-    admin.publish_npm(&package).await.expect_ok("a package");
+    admin.publish(&package).await.expect_ok("a package");
     let team = "/api/v1/teams/smiths";
     let groups = Some(r#"{"groups":[]}"#.into());
     let created = admin.send(Method::PUT, team, groups).await;
@@ -100,7 +98,7 @@ async fn all_formats_are_results(cluster: &Cluster, alice: &Client) {
     assert_eq!(names_on(&own), ["the-json", "acme-json"]);
     let npm = open("/search?q=json+format:npm").await;
     assert_eq!(names_on(&npm), ["@acme/json"]);
-    let published = publish_package(&admin, "maven", "Forge").await;
+    let published = admin.publish_sample("maven", "Forge").await;
     assert!(published.status < 300, "{}", published.text());
     let capital = open("/search?q=forge").await;
     assert_eq!(names_on(&capital), ["com.acme:Forge"]);
@@ -191,7 +189,7 @@ async fn a_badge_shows_the_current_version() {
         assert_eq!(before.replace(etag.clone()) == Some(etag), current.is_empty());
     }
     let package = NpmPackage::new("@acme/ui", "2.0.0");
-    cluster.admin().publish_npm(&package).await.expect_ok("npm");
+    cluster.admin().publish(&package).await.expect_ok("npm");
     let npm = visitor.get("/packages/npm:@acme/ui?tab=badge").await;
     let npm = npm.expect_ok("a badge").text();
     assert!(npm.contains("<title>@acme/ui 2.0.0 in "), "{npm}");

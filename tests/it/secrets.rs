@@ -6,10 +6,8 @@ use std::fs;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use cratekeeper_tests::{Client, Package, Setup, figure, raw_request};
+use cratekeeper_tests::{Client, Package, Setup, figure, files_below, raw_request};
 use serde_json::json;
-
-use crate::hostile_input::files_below;
 
 /// The search must find this text. Otherwise the search itself does not work.
 const CONTROL: &str = "canary-login";

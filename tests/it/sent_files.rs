@@ -7,16 +7,14 @@ use std::fs;
 use std::path::PathBuf;
 
 use cratekeeper_tests::{
-    Cluster, FileServer, Node, Reply, S3Server, Scratch, wait_for, wait_until,
+    Cluster, FileServer, Node, Reply, S3Server, Scratch, files_beginning_with, mirroring_files,
+    wait_for, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Response;
-use samples::{Sample, Upstreams, WRONG_AT, corrupted};
 use serde_json::json;
 
-use crate::plain_files::mirroring_files;
-use crate::public::bad_files::copies;
-use crate::public::{recorded, set_rules};
+use samples::{Sample, Upstreams, WRONG_AT, corrupted};
 
 /// More than a node reads from the store before it responds.
 const STORED_BYTES: usize = 400_000;
@@ -32,7 +30,7 @@ async fn no_download_ends_with_wrong_bytes_and_success() {
     cluster.nodes[1].set("cache.bytes_max", 0);
     restart_second(&mut cluster).await;
     let admin = cluster.admin();
-    set_rules(&admin, json!([])).await;
+    admin.set_rules(json!([])).await;
     cluster.wait_converged().await;
 
     let mut files = upstreams.add(&admin, "kit", STORED_BYTES, false).await;
@@ -41,14 +39,16 @@ async fn no_download_ends_with_wrong_bytes_and_success() {
         first_downloads_are_intact(&cluster.nodes[0], file).await;
     }
     // The manifest has such an event. The crate and the changing file have none.
-    recorded(&admin, "public_file_used", files.len() - 1).await;
+    admin.recorded("public_file_used", files.len() - 1).await;
     files.extend(samples::publish(&admin, STORED_BYTES).await);
     cluster.wait_converged().await;
     table::assert_unchanged(&cluster.nodes[0].client(&cluster.admin_token), &files).await;
 
     let mut objects = Vec::new();
     for file in &files {
-        let object = wait_for(&file.path, async || copies(&s3.data(), &file.bytes).pop()).await;
+        let object =
+            wait_for(&file.path, async || files_beginning_with(&s3.data(), &file.bytes).pop())
+                .await;
         for node in &cluster.nodes {
             assert!(download(node, file, &file.bytes[..1000]).await, "{}", file.path);
         }

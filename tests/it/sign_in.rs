@@ -14,9 +14,7 @@ mod teams;
 
 use std::time::Duration;
 
-use cratekeeper_tests::{
-    Answer, Cluster, IdentityProvider, Setup, Visitor, wait_until_within, within,
-};
+use cratekeeper_tests::{Answer, Cluster, Visitor, wait_until_within, within};
 
 pub(crate) use logins::expiring_tokens_link_nothing;
 pub(crate) use sign_out::sessions_end_on_all_nodes;
@@ -24,14 +22,6 @@ pub(crate) use teams::former_members_publish_nothing;
 
 /// All nodes accept a new session, and reject one that has ended, within this time.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// Nodes at which people sign in with this provider.
-pub(crate) fn signing_in(nodes: usize, provider: &IdentityProvider) -> Setup {
-    let settings = provider.sign_in_settings().into_iter();
-    settings.fold(Setup::nodes(nodes), |setup, (key, value)| {
-        setup.set(&format!("sign_in.{key}"), value)
-    })
-}
 
 /// Checks the answer to the last step of a sign-in that must succeed.
 fn assert_signed_in(answer: &Answer) {

@@ -3,10 +3,9 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use cratekeeper_tests::{Cluster, Node, Setup, amount, figure, wait_until};
-use serde_json::Value;
-
-use crate::workload::{Workload, assert_nothing_lost};
+use cratekeeper_tests::{
+    Cluster, Node, Setup, Workload, amount, assert_nothing_lost, bytes_below, figure, wait_until,
+};
 
 fn setup() -> Setup {
     Setup::nodes(3).set("cluster.snapshot_entries", 50).set("cluster.keep_entries", 10)
@@ -20,11 +19,11 @@ async fn a_follower_catches_up_with_a_snapshot() {
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 4);
     workload.progress(20).await;
-    let seen = applied(&cluster, away).await;
+    let seen = cluster.applied(away).await;
     cluster.nodes[away].kill();
     workload.progress(200).await;
     let acknowledged = workload.finish().await;
-    purge_beyond(&cluster, seen).await;
+    cluster.purge_beyond(seen).await;
 
     let leader = cluster.leader().await;
     let snapshots = cluster.nodes[leader].directory.join("snapshots");
@@ -42,12 +41,12 @@ async fn a_node_that_receives_a_snapshot_does_not_blame_the_network() {
     let mut cluster = slow.start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let away = a_follower(&cluster).await;
-    let seen = applied(&cluster, away).await;
+    let seen = cluster.applied(away).await;
     cluster.nodes[away].kill();
     let workload = Workload::start(&publisher, 4);
     workload.progress(60).await;
     workload.finish().await;
-    purge_beyond(&cluster, seen).await;
+    cluster.purge_beyond(seen).await;
 
     let node = &mut cluster.nodes[away];
     node.start();
@@ -70,10 +69,10 @@ async fn a_node_killed_while_it_receives_a_snapshot_starts_cleanly() {
     let workload = Workload::start(&publisher, 4);
     let away = a_follower(&cluster).await;
     for round in 0..amount(2, 6) {
-        let seen = applied(&cluster, away).await;
+        let seen = cluster.applied(away).await;
         cluster.nodes[away].kill();
         workload.progress(150).await;
-        purge_beyond(&cluster, seen).await;
+        cluster.purge_beyond(seen).await;
         kill_in_the_middle(&mut cluster.nodes[away], round % 2 == 0);
         cluster.nodes[away].start_and_wait().await;
         workload.progress(10).await;
@@ -129,35 +128,9 @@ async fn a_follower(cluster: &Cluster) -> usize {
     (cluster.leader().await + 1) % cluster.nodes.len()
 }
 
-pub(crate) async fn applied(cluster: &Cluster, node: usize) -> u64 {
-    let state = cluster.admin_at(node).cluster().await;
-    state["applied"].as_u64().expect("the state says what is applied")
-}
-
-/// Creates snapshots until the leader's log no longer reaches back to `index`.
-pub(crate) async fn purge_beyond(cluster: &Cluster, index: u64) {
-    wait_until("the log is purged", async || {
-        cluster.command(&["cluster", "snapshot"]).await;
-        let leader = cluster.leader().await;
-        let state: Value = cluster.admin_at(leader).cluster().await;
-        state["purged"].as_u64().is_some_and(|purged| purged > index)
-    })
-    .await;
-}
-
 fn names_in(directory: &Path) -> Vec<std::ffi::OsString> {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let mut names: Vec<_> = entries.map(|entry| entry.file_name()).collect();
     names.sort();
     names
-}
-
-pub(crate) fn bytes_below(directory: &Path) -> u64 {
-    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
-    let sizes = entries.map(|entry| match entry.metadata() {
-        Ok(metadata) if metadata.is_dir() => bytes_below(&entry.path()),
-        Ok(metadata) => metadata.len(),
-        Err(_) => 0,
-    });
-    sizes.sum()
 }

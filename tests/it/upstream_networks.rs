@@ -2,15 +2,14 @@
 
 use std::fs;
 
+use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
     Cluster, FileUpstream, MavenUpstream, PypiUpstream, Reply, Setup, UpstreamFault, Wheel,
-    digest_of, wait_until,
+    digest_of, mirroring_maven, mirroring_python, serving_images, small_image, wait_until,
 };
 
-use crate::images::{serving_images, small_image};
-use crate::public::{Clocks, MINUTE};
-use crate::public_maven::{get, listed, mirroring_maven};
-use crate::public_python::{checked_list, get_list, list, mirroring_python};
+use crate::public_maven::{get, listed};
+use crate::public_python::{checked_list, get_list, list};
 
 /// The server is both the upstream and the proxy. It answers for all hosts, and forwards nothing.
 pub(crate) fn behind_proxy(proxy: &FileUpstream) -> Setup {
@@ -75,9 +74,7 @@ async fn single_refusals_fail_no_maven_download() {
 async fn the_403_of_a_bucket_is_a_404_that_removes_nothing() {
     let upstream = PypiUpstream::start().await;
     upstream.add(&Wheel::new("known", "1.0"));
-    let Some((cluster, clocks)) = Clocks::start(mirroring_python(1, &upstream)).await else {
-        return;
-    };
+    let cluster = mirroring_python(1, &upstream).with_clocks().start().await;
     let admin = cluster.admin();
     let before = list(&admin, "known").await;
 
@@ -92,7 +89,7 @@ async fn the_403_of_a_bucket_is_a_404_that_removes_nothing() {
     }
 
     assert_eq!(checked_list(&admin, &upstream, "known").await, before);
-    clocks.jump(16 * MINUTE);
+    cluster.jump(16 * MINUTE);
     assert_eq!(checked_list(&admin, &upstream, "known").await, before);
 }
 

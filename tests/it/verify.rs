@@ -8,13 +8,12 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use cratekeeper_domain::{CRATES_IO, Checksum};
-use cratekeeper_tests::{Cargo, Client, Cluster, IdentityProvider, Outcome, Package, Setup};
+use cratekeeper_tests::{
+    Cargo, Client, Cluster, IdentityProvider, Outcome, Package, Setup, Workload, gitlab_job,
+};
 use cratekeeper_wire::TreeHead;
 use reqwest::Method;
 use serde_json::{Value, json};
-
-use crate::trusted_jobs::gitlab_job;
-use crate::workload::Workload;
 
 const PROOFS: &str = "/api/v1/log/proofs";
 

@@ -5,17 +5,14 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use cratekeeper_tests::lab::FakeClock;
 use cratekeeper_tests::{
     BEFORE_FALLBACK, Client, Cluster, Package, Reply, Scratch, Setup, Visitor, WebhookMessage,
-    WebhookReceiver, Wheel, figure, wait_until, wait_until_within,
+    WebhookReceiver, Wheel, Workload, docs_archive, figure, wait_until, wait_until_within,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::documentation::{documentation, store};
 use crate::joint_publishes::release;
-use crate::workload::Workload;
 
 const SECRETS: [&str; 2] = [
     "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw",
@@ -95,7 +92,7 @@ async fn the_next_leader_repeats_an_unanswered_event() {
     let mut cluster = setup.start().await;
     unanswered_events_arrive_later(&mut cluster, &receiver).await;
 
-    let stored = store(&cluster.admin(), "anvils/1.0.0", documentation(&[])).await;
+    let stored = cluster.admin().store_docs("anvils/1.0.0", docs_archive(&[])).await;
     stored.expect_ok("documentation");
     wait_until("the documentation is reported", async || {
         let messages = receiver.accepted();
@@ -247,7 +244,7 @@ async fn chats_get_a_release_in_one_message_and_teams_their_crates() {
     ] {
         cluster.command(command).await;
     }
-    let stored = store(&admin, "anvils/1.0.0", documentation(&[])).await;
+    let stored = admin.store_docs("anvils/1.0.0", docs_archive(&[])).await;
     stored.expect_ok("documentation");
     publish(&admin, "anvils", "1.1.0").await;
     publish(&admin, "bolts", "1.1.0").await;
@@ -303,7 +300,7 @@ async fn versions_are_announced_when_builds_can_choose_them(
         }
     }
     let begin = Instant::now();
-    let wheel = admin.publish_wheel(&Wheel::new("acme-kit", "1.0")).await;
+    let wheel = admin.publish(&Wheel::new("acme-kit", "1.0")).await;
     assert!(wheel.status < 300, "{}", wheel.text());
     wait_until_within("all versions are announced", BEFORE_FALLBACK, async || {
         builder.accepted().len() == 5
@@ -345,11 +342,7 @@ async fn a_failing_receiver_delays_only_itself() {
         .set("webhook.slow", slow.settings())
         .set("webhook.gone", gone.settings())
         .set("webhook.picky", picky.settings());
-    let mut clock = None;
-    let starting = setup.start_in_with(scratch, |cluster| {
-        clock = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
-    });
-    let cluster = starting.await;
+    let cluster = setup.with_clocks().start_in(scratch).await;
     nothing_leaks(&cluster, &receivers).await;
 
     let admin = cluster.admin();
@@ -365,10 +358,7 @@ async fn a_failing_receiver_delays_only_itself() {
         problem.contains("nothing arrived within 15s")
     })
     .await;
-    match clock {
-        Some(clock) => old_events_are_skipped(&cluster, &gone, &clock).await,
-        None => figure("failing_receivers", "partly skipped: libfaketime is not installed"),
-    }
+    old_events_are_skipped(&cluster, &gone).await;
 }
 
 /// The receiver refuses everything at first, as if it was switched off, and then only one event.
@@ -437,27 +427,20 @@ async fn a_clock_that_was_ahead_delays_no_event() {
     let setup = Setup::nodes(1)
         .set("packages.formats", vec!["pypi"])
         .set("webhook.ci", receiver.settings());
-    let mut faked = None;
-    let starting = setup.start_with(|cluster| {
-        faked = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
-    });
-    let cluster = starting.await;
-    let Some(clock) = faked else {
-        return figure("clock_ahead", "skipped: libfaketime is not installed");
-    };
+    let cluster = setup.with_clocks().start().await;
     let admin = cluster.admin();
-    clock.jump(60 * 60);
+    cluster.jump(60 * 60);
     publish(&admin, "anvils", "1.0.0").await;
-    clock.jump(0);
-    let wheel = admin.publish_wheel(&Wheel::new("acme-kit", "2.0")).await;
+    cluster.jump(0);
+    let wheel = admin.publish(&Wheel::new("acme-kit", "2.0")).await;
     assert!(wheel.status < 300, "{}", wheel.text());
     wait_until("both versions are announced", async || versions(&receiver) == ["1.0.0", "2.0"])
         .await;
 }
 
 /// Lets four days pass, and asks for the skipped events afterwards, on the page for administrators.
-async fn old_events_are_skipped(cluster: &Cluster, gone: &WebhookReceiver, clock: &FakeClock) {
-    clock.jump(FOUR_DAYS);
+async fn old_events_are_skipped(cluster: &Cluster, gone: &WebhookReceiver) {
+    cluster.jump(FOUR_DAYS);
     let skipped = "cratekeeper_webhook_deliveries_total{webhook=\"gone\",outcome=\"skipped\"}";
     wait_until_within("all events are skipped", BEFORE_FALLBACK, async || {
         cluster.nodes[0].metric(skipped).await == Some(3.0)

@@ -224,9 +224,9 @@ impl Packages {
             publisher.publish(package).await.expect_ok("a crate");
         }
         publisher.delete("/api/v1/crates/old-0/1.0.0/yank").await.expect_ok("a yank");
-        let npm = admin.publish_npm(&NpmPackage::new("@acme/old", "1.0.0")).await;
+        let npm = admin.publish(&NpmPackage::new("@acme/old", "1.0.0")).await;
         assert!(npm.status < 300, "{}", npm.text());
-        admin.publish_wheel(&Wheel::new("old", "1.0")).await.expect_ok("a wheel");
+        admin.publish(&Wheel::new("old", "1.0")).await.expect_ok("a wheel");
         let image = ImageContent::random(&mut fastrand::Rng::with_seed(1), 2, 100_000);
         admin.image("old").push("1", &image).await;
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_api::IssuedToken;
+use cratekeeper_domain::Feature;
 use reqwest::Method;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{AUTHORIZATION, HeaderMap};
@@ -12,9 +13,14 @@ use reqwest::redirect::Policy;
 use serde_json::{Value, json};
 
 use crate::package::Package;
+use crate::wait::wait_for;
+
+/// Headers that differ between any two responses.
+const UNIQUE_HEADERS: [&str; 3] = ["date", "x-request-id", "x-amz-request-id"];
 
 /// Longer than a node delays a publish while there is no leader.
 const TIMEOUT: Duration = Duration::from_secs(40);
+pub(crate) const JSON: &str = "application/json";
 pub const NO_TOKEN: &str = "";
 /// What publishers need.
 pub const PUBLISHER_SCOPES: [&str; 5] =
@@ -42,9 +48,41 @@ impl Resolve for Names {
     }
 }
 
+/// A package that one request publishes.
+pub trait Publishable {
+    fn upload(&self) -> Upload;
+}
+
+/// A request with a body.
+#[derive(Debug)]
+pub struct Upload {
+    method: Method,
+    path: String,
+    body: Bytes,
+    content_type: Option<String>,
+}
+
+impl Upload {
+    pub(crate) fn new(method: Method, path: &str, body: impl Into<Bytes>) -> Upload {
+        Upload { method, path: path.to_owned(), body: body.into(), content_type: None }
+    }
+
+    pub(crate) fn content_type(self, content_type: &str) -> Upload {
+        Upload { content_type: Some(content_type.to_owned()), ..self }
+    }
+}
+
+impl Publishable for Package {
+    fn upload(&self) -> Upload {
+        Upload::new(Method::PUT, "/api/v1/crates/new", self.frame())
+    }
+}
+
 /// The answer to a request.
 #[derive(Debug, Clone)]
 pub struct Answer {
+    /// Method and URL, for the message of a failed check.
+    request: String,
     pub status: u16,
     pub headers: HeaderMap,
     pub body: Bytes,
@@ -71,9 +109,22 @@ impl Answer {
     }
 
     /// Returns the answer if the status is 200. Panics otherwise.
+    #[track_caller]
     pub fn expect_ok(self, what: &str) -> Answer {
-        assert_eq!(self.status, 200, "{what}: {}", self.text());
+        assert_eq!(self.status, 200, "{what}: {}: {}", self.request, self.text());
         self
+    }
+
+    /// Panics with the request and the body, unless the answer has this status.
+    #[track_caller]
+    pub fn expect_status(&self, status: u16) {
+        assert_eq!(self.status, status, "{}: {:.5000}", self.request, self.text());
+    }
+
+    /// Like [`Answer::expect_status`], for any status below 300.
+    #[track_caller]
+    pub fn expect_success(&self) {
+        assert!(self.status < 300, "{}: {} {}", self.request, self.status, self.text());
     }
 
     /// True if the node refuses a read because it lacks acknowledged changes.
@@ -99,6 +150,15 @@ impl Answer {
     pub fn target(&self) -> &str {
         let target = self.header("location");
         target.unwrap_or_else(|| panic!("no redirect: {} {}", self.status, self.text()))
+    }
+
+    /// Returns status, headers and body, except for what differs between any two responses.
+    pub fn without_unique_parts(&self) -> String {
+        let mut headers = self.headers.clone();
+        for name in UNIQUE_HEADERS {
+            headers.remove(name);
+        }
+        format!("{} {headers:?} {}", self.status, self.text())
     }
 }
 
@@ -150,6 +210,7 @@ impl Client {
         body: Option<Bytes>,
         headers: &[(&str, &str)],
     ) -> Result<Answer, reqwest::Error> {
+        let described = format!("{method} {}{path}", self.base);
         let mut request = self.http.request(method, format!("{}{path}", self.base));
         request = request.timeout(self.timeout);
         if self.token != NO_TOKEN {
@@ -164,6 +225,7 @@ impl Client {
         let response = request.send().await?;
         let tls = response.extensions().get::<reqwest::tls::TlsInfo>();
         Ok(Answer {
+            request: described,
             certificate: tls.and_then(|tls| tls.peer_certificate().map(<[u8]>::to_vec)),
             version: response.version(),
             status: response.status().as_u16(),
@@ -186,10 +248,11 @@ impl Client {
     }
 
     pub async fn post(&self, path: &str, body: &Value) -> Answer {
-        let headers = [("content-type", "application/json")];
-        let body = Bytes::from(body.to_string());
-        let sent = self.try_send(Method::POST, path, Some(body), &headers).await;
-        sent.unwrap_or_else(|error| panic!("POST {}{path}: {error:?}", self.base))
+        self.upload(Upload::new(Method::POST, path, body.to_string()).content_type(JSON)).await
+    }
+
+    pub async fn put_json(&self, path: &str, body: &Value) -> Answer {
+        self.upload(Upload::new(Method::PUT, path, body.to_string()).content_type(JSON)).await
     }
 
     pub async fn publish_frame(&self, frame: Bytes) -> Answer {
@@ -200,8 +263,15 @@ impl Client {
         self.try_send(Method::PUT, "/api/v1/crates/new", Some(frame), &[]).await
     }
 
-    pub async fn publish(&self, package: &Package) -> Answer {
-        self.publish_frame(package.frame()).await
+    pub async fn publish(&self, package: &impl Publishable) -> Answer {
+        self.upload(package.upload()).await
+    }
+
+    pub(crate) async fn upload(&self, upload: Upload) -> Answer {
+        let Upload { method, path, body, content_type } = upload;
+        let header = content_type.as_deref().map(|kind| ("content-type", kind));
+        let sent = self.try_send(method.clone(), &path, Some(body), header.as_slice()).await;
+        sent.unwrap_or_else(|error| panic!("{method} {}{path}: {error:?}", self.base))
     }
 
     /// The lines of a crate's index file, or nothing if there is no such file.
@@ -269,8 +339,50 @@ impl Client {
         self.with_token(&token)
     }
 
+    /// Like [`Client::publisher`], with a token for the packages that these patterns match.
+    pub async fn publisher_of(&self, login: &str, patterns: &[&str]) -> Client {
+        self.publisher(login).await;
+        self.token_for(login, patterns).await
+    }
+
     pub fn token(&self) -> &str {
         &self.token
+    }
+
+    /// Creates a token of `login` for the packages that these patterns match, with all that publishers need.
+    pub async fn token_for(&self, login: &str, patterns: &[&str]) -> Client {
+        let token = json!({"name": "packages", "scopes": PUBLISHER_SCOPES, "crates": patterns});
+        let (_, token) = self.create_token(login, &token).await;
+        self.with_token(&token)
+    }
+
+    /// Creates a publisher with a token for everything.
+    pub async fn publisher_of_everything(&self, login: &str) -> Client {
+        let mut all = vec!["*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*"];
+        // Some tests run an older release.
+        let level = self.cluster().await["feature_level"].as_u64();
+        if level >= Some(Feature::PLAIN_FILES.level.into()) {
+            all.push("file:*");
+        }
+        self.publisher_of(login, &all).await
+    }
+
+    pub async fn hide(&self, pattern: &str) {
+        let readers = Bytes::from(json!({"readers": []}).to_string());
+        let path = format!("/api/v1/limits/{pattern}");
+        let limited = self.send(Method::PUT, &path, Some(readers)).await;
+        assert!(limited.status < 300, "{}", limited.text());
+    }
+
+    /// Waits until the history has at least this many events of a type, and returns them.
+    pub async fn recorded(&self, kind: &str, count: usize) -> Vec<Value> {
+        let what = format!("{count} events of the type {kind}");
+        wait_for(&what, async || {
+            let mut events = self.history().await;
+            events.retain(|event| event["type"] == kind);
+            (events.len() >= count).then_some(events)
+        })
+        .await
     }
 }
 

@@ -1,5 +1,6 @@
 //! Starts a cluster of real nodes. A test chooses the number of nodes, the tarball store, and whether there is a load balancer.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -13,6 +14,8 @@ use crate::binary::cratekeeper;
 use crate::bridge::Bridge;
 use crate::cargo::{Cargo, Outcome};
 use crate::client::Client;
+use crate::history::{Final, History, Promises, witness};
+use crate::lab::FakeClock;
 use crate::node::{Node, set};
 use crate::process::signal_all;
 use crate::scratch::Scratch;
@@ -46,6 +49,7 @@ pub struct Setup {
     spares: usize,
     bridge: Option<Bridge>,
     has_quick_elections: bool,
+    clocks_ahead_seconds: Option<i64>,
 }
 
 impl Setup {
@@ -61,6 +65,7 @@ impl Setup {
             spares: 0,
             bridge: None,
             has_quick_elections: false,
+            clocks_ahead_seconds: None,
         }
     }
 
@@ -68,6 +73,17 @@ impl Setup {
     /// busy machine does not change their leader.
     pub fn quick_elections(mut self) -> Setup {
         self.has_quick_elections = true;
+        self
+    }
+
+    /// Gives each node a wall clock that [`Cluster::jump`] moves.
+    pub fn with_clocks(self) -> Setup {
+        self.with_clocks_ahead(0)
+    }
+
+    /// Like [`Setup::with_clocks`], with clocks that are this many seconds ahead from the beginning.
+    pub fn with_clocks_ahead(mut self, seconds: i64) -> Setup {
+        self.clocks_ahead_seconds = Some(seconds);
         self
     }
 
@@ -189,6 +205,8 @@ pub struct Cluster {
     settings: Table,
     /// Number of nodes that are started at the beginning.
     started: usize,
+    /// By the place of the node.
+    pub(crate) clocks: BTreeMap<usize, FakeClock>,
     pub scratch: Scratch,
     /// The bridge between the nodes, if each has its own network.
     pub bridge: Option<Bridge>,
@@ -246,9 +264,15 @@ impl Cluster {
             faults: setup.faults,
             settings,
             started: setup.nodes,
+            clocks: BTreeMap::new(),
             scratch,
             bridge: setup.bridge,
         };
+        if let Some(seconds) = setup.clocks_ahead_seconds {
+            for place in 0..cluster.nodes.len() {
+                cluster.add_clock(place, seconds);
+            }
+        }
         cluster.tell_urls();
         cluster.tell_peers();
         if setup.by_ordinal {
@@ -564,6 +588,40 @@ impl Cluster {
             let ended = node.exited();
             assert!(ended.is_none(), "{} ended: {ended:?}", node.name);
         }
+    }
+
+    /// Returns an administrator's client for each node that runs.
+    pub fn admins(&self) -> Vec<Client> {
+        let running = self.nodes.iter().filter(|node| node.running());
+        running.map(|node| node.client(&self.admin_token)).collect()
+    }
+
+    /// The address of the registry, as it begins the names of images.
+    pub fn host(&self) -> &str {
+        self.public_url.trim_start_matches("http://")
+    }
+
+    /// Checks every event against a second implementation of the rules.
+    pub async fn assert_explained(&self) {
+        let last = Final::new(self.one_history().await);
+        let verdict = witness(&History::default(), &last, Promises::ALWAYS);
+        assert_eq!(verdict.violations, Vec::<String>::new());
+    }
+
+    pub async fn applied(&self, node: usize) -> u64 {
+        let state = self.admin_at(node).cluster().await;
+        state["applied"].as_u64().expect("the state says what is applied")
+    }
+
+    /// Creates snapshots until the leader's log no longer reaches back to `index`.
+    pub async fn purge_beyond(&self, index: u64) {
+        wait_until("the log is purged", async || {
+            self.command(&["cluster", "snapshot"]).await;
+            let leader = self.leader().await;
+            let state: Value = self.admin_at(leader).cluster().await;
+            state["purged"].as_u64().is_some_and(|purged| purged > index)
+        })
+        .await;
     }
 }
 

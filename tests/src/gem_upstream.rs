@@ -7,9 +7,11 @@ use cratekeeper_domain::Checksum;
 use cratekeeper_formats::gem::index::checksum;
 use cratekeeper_formats::gem::{PublishedGem, specification};
 use parking_lot::Mutex;
+use reqwest::Method;
 use serde_json::json;
 use toml::Table;
 
+use crate::client::{Publishable, Upload};
 use crate::file_upstream::FileUpstream;
 use crate::tar_bytes::gzip;
 
@@ -135,6 +137,12 @@ impl Gem {
             facts: facts.to_string().as_bytes(),
         });
         described.expect("memory can be written")
+    }
+}
+
+impl Publishable for Gem {
+    fn upload(&self) -> Upload {
+        Upload::new(Method::POST, "/gems/api/v1/gems", self.bytes())
     }
 }
 

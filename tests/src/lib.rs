@@ -9,6 +9,7 @@ mod cargo;
 mod cargo_json;
 mod certificates;
 pub mod chart;
+mod ci_jobs;
 mod client;
 mod cluster;
 mod compose;
@@ -25,6 +26,7 @@ pub mod fuzz;
 mod garage;
 mod gem_upstream;
 mod go_upstream;
+mod ground;
 pub mod history;
 mod http_server;
 mod identity_provider;
@@ -35,6 +37,7 @@ mod jwt;
 pub mod lab;
 mod maven_repository;
 mod maven_upstream;
+mod mirrors;
 mod name_server;
 mod node;
 mod npm_package;
@@ -59,17 +62,23 @@ mod python_file;
 mod raw_http;
 pub mod recorded_registries;
 mod s3_server;
+mod samples;
 mod schema;
 mod scrape;
 mod scratch;
 mod scripted_server;
+mod setups;
+mod stored_files;
+mod swept_cluster;
 mod tar_bytes;
+mod test_package;
 mod token_server;
 mod upstream;
 mod visitor;
 mod wait;
 mod webhook_receiver;
 mod wheel;
+mod workload;
 
 pub use balancer::{Backend, Balance, Balancer, haproxy};
 pub use binary::{
@@ -80,7 +89,8 @@ pub use browser::{Browser, ENTER};
 pub use cargo::{Cargo, Outcome};
 pub use cargo_json::{CRATES_IO, metadata};
 pub use certificates::{Authority, CertificateFiles, Leaf};
-pub use client::{Answer, Client, NO_TOKEN, PUBLISHER_SCOPES};
+pub use ci_jobs::{github_job, gitlab_job};
+pub use client::{Answer, Client, NO_TOKEN, PUBLISHER_SCOPES, Publishable, Upload};
 pub use cluster::{Cluster, Setup, Store};
 pub use compose::{Compose, Service, interpolate};
 pub use container::{Container, ContainerSpec};
@@ -94,6 +104,7 @@ pub use file_upstream::FileUpstream;
 pub use garage::binary as garage_binary;
 pub use gem_upstream::{Gem, GemUpstream};
 pub use go_upstream::{GoUpstream, go_sum};
+pub use ground::{FAULT_LOG_LEVEL, Ground};
 pub use http_server::Reply;
 pub use identity_provider::{CLIENT_ID, IdentityProvider};
 pub use image_upstream::{ImageUpstream, SampleImage, sample_images};
@@ -102,6 +113,7 @@ pub use isolation::{Isolation, Voters};
 pub use jwt::{Jwt, JwtKey};
 pub use maven_repository::{MavenRepository, installed_plugins};
 pub use maven_upstream::MavenUpstream;
+pub use mirrors::{ago, mirrored_crate_path, mirrored_index_path, npm_tarball_path};
 pub use name_server::NameServer;
 pub use node::Node;
 pub use npm_package::NpmPackage;
@@ -126,11 +138,24 @@ pub use pypi_upstream::{PypiFeatures, PypiUpstream};
 pub use python_file::PythonFile;
 pub use raw_http::{RawAnswer, raw_exchange, raw_request};
 pub use s3_server::S3Server;
+pub use samples::{
+    FORMATS, MANAGED_FORMATS, OUR_CODE, cyclonedx, docs_archive, kit_address, prerelease,
+    sample_id, sample_paths, small_image, small_index,
+};
 pub use schema::complaints;
 pub use scrape::Scrape;
 pub use scratch::{Scratch, figure, say, test_name};
 pub use scripted_server::ScriptedServer;
+pub use setups::{
+    mirroring_crates, mirroring_files, mirroring_gems, mirroring_go, mirroring_images,
+    mirroring_maven, mirroring_npm, mirroring_python, serving_all_formats, serving_everything,
+    serving_files, serving_images, serving_maven, serving_npm, serving_older_formats,
+    serving_python, signing_in,
+};
+pub use stored_files::{bytes_below, files_beginning_with, files_below, objects_in, path_text};
+pub use swept_cluster::{LAST_SWEEP, SweptCluster, record_quiet_day};
 pub use tar_bytes::{Tar, gzip};
+pub use test_package::TestPackage;
 pub use token_server::TokenServer;
 pub use upstream::Upstream;
 pub use visitor::Visitor;
@@ -140,3 +165,4 @@ pub use wait::{
 };
 pub use webhook_receiver::{WebhookMessage, WebhookReceiver};
 pub use wheel::{Wheel, upload_form, zip};
+pub use workload::{Acknowledged, CargoAtWork, Workload, assert_nothing_lost, longest_gap};

@@ -2,11 +2,10 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use bytes::Bytes;
 use reqwest::Method;
 use serde_json::{Map, Value, json};
 
-use crate::client::{Answer, Client};
+use crate::client::{JSON, Publishable, Upload};
 use crate::tar_bytes::Tar;
 
 #[derive(Debug, Clone)]
@@ -84,17 +83,9 @@ impl NpmPackage {
     }
 }
 
-impl Client {
-    pub async fn publish_npm(&self, package: &NpmPackage) -> Answer {
-        let path = format!("/npm/{}", package.name.replace('/', "%2f"));
-        self.put_json(&path, &package.request()).await
-    }
-
-    /// Sends JSON with `PUT`, as npm does.
-    pub async fn put_json(&self, path: &str, body: &Value) -> Answer {
-        let kind = [("content-type", "application/json")];
-        let body = Some(Bytes::from(body.to_string()));
-        let sent = self.try_send(Method::PUT, path, body, &kind).await;
-        sent.unwrap_or_else(|error| panic!("PUT {path}: {error:?}"))
+impl Publishable for NpmPackage {
+    fn upload(&self) -> Upload {
+        let path = format!("/npm/{}", self.name.replace('/', "%2f"));
+        Upload::new(Method::PUT, &path, self.request().to_string()).content_type(JSON)
     }
 }

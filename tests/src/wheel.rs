@@ -2,13 +2,12 @@
 
 use std::io::Write;
 
-use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use rawzip::{CompressionMethod, ZipArchiveWriter};
 use reqwest::Method;
 
-use crate::client::{Answer, Client};
+use crate::client::{Answer, Client, Publishable, Upload};
 use crate::python_file::PythonFile;
 use crate::tar_bytes::Tar;
 
@@ -184,15 +183,18 @@ pub fn upload_form(fields: &[(&str, &str)], file_name: &str, file: &[u8]) -> Vec
     [form.as_bytes(), file, end.as_bytes()].concat()
 }
 
-impl Client {
-    pub async fn publish_wheel(&self, wheel: &Wheel) -> Answer {
-        self.publish_python_form(wheel.form()).await
-    }
+fn upload_of(form: Vec<u8>) -> Upload {
+    Upload::new(Method::POST, "/pypi/", form).content_type(&Wheel::form_type())
+}
 
+impl Publishable for Wheel {
+    fn upload(&self) -> Upload {
+        upload_of(self.form())
+    }
+}
+
+impl Client {
     pub async fn publish_python_form(&self, form: Vec<u8>) -> Answer {
-        let content_type = Wheel::form_type();
-        let headers = [("content-type", content_type.as_str())];
-        let sent = self.try_send(Method::POST, "/pypi/", Some(Bytes::from(form)), &headers);
-        sent.await.expect("an answer")
+        self.upload(upload_of(form)).await
     }
 }

@@ -1,14 +1,15 @@
 //! The same for clients of other packages. No token of these callers has patterns that name packages, so only administrators can publish them.
 
+use cratekeeper_tests::{FORMATS, sample_paths};
+
 use super::Matrix;
 use super::callers::Caller;
 use super::images::{Needs, refusal};
-use crate::packages::all_formats::{FORMATS, paths, publish};
 
 impl Matrix {
     pub(super) async fn packages(&mut self) {
         for format in FORMATS {
-            let published = publish(&self.admin, format, "kit").await;
+            let published = self.admin.publish_sample(format, "kit").await;
             assert!(published.status < 300, "{format}: {}", published.text());
             for place in 0..self.callers.len() {
                 let caller = self.callers[place].clone();
@@ -21,7 +22,7 @@ impl Matrix {
     async fn reads_packages(&mut self, format: &str, caller: &Caller) {
         let client = self.admin.with_token(&caller.token);
         let wanted = refusal(Needs::Reading, caller, self.closed).unwrap_or(200);
-        for path in paths(format, "kit") {
+        for path in sample_paths(format, "kit") {
             let answer = client.get(&path).await;
             self.judge_caching(&path, &path, &answer);
             self.judge_status(&format!("GET {path} by {}", caller.name), wanted, answer.status);
@@ -32,7 +33,7 @@ impl Matrix {
     async fn publishes_packages(&mut self, format: &str, caller: &Caller) {
         let before = self.admin.sequence().await;
         let client = self.admin.with_token(&caller.token);
-        let answer = publish(&client, format, "kit").await;
+        let answer = client.publish_sample(format, "kit").await;
         let what = format!("a publish of {format} by {}", caller.name);
         match refusal(Needs::Changing, caller, self.closed) {
             Some(status) => self.judge_status(&what, status, answer.status),

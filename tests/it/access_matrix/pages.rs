@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use cratekeeper_tests::{Answer, ImageContent, NO_TOKEN, Visitor, workspace};
+use Needs::{Admin, Managing, Nothing, Owning, Reading, SignIn, SignInAndReading, Start};
+use cratekeeper_tests::{Answer, ImageContent, NO_TOKEN, Visitor, files_below, workspace};
 use reqwest::Method;
 
 use super::Matrix;
 use super::callers::{Caller, Standing};
 use super::routes::ROWS;
-use crate::hostile_input::files_below;
-use Needs::{Admin, Managing, Nothing, Owning, Reading, SignIn, SignInAndReading, Start};
 
 #[derive(Debug, Clone, Copy)]
 enum Needs {

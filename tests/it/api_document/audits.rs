@@ -1,10 +1,10 @@
 //! The operations that audit releases and files, and those about dismissals.
 
 use cratekeeper_base::timestamp::{now_ms, rfc3339};
+use cratekeeper_tests::cyclonedx;
 use serde_json::json;
 
 use super::Calls;
-use crate::audit::cyclonedx;
 
 pub(super) async fn audits(calls: &mut Calls) {
     for (version, status) in [("1.0.0", 200), ("none", 404)] {

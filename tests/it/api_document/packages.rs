@@ -1,6 +1,6 @@
 //! The operations about packages of all formats.
 
-use cratekeeper_tests::{ImageContent, NpmPackage};
+use cratekeeper_tests::{ImageContent, NpmPackage, cyclonedx};
 use serde_json::json;
 
 use super::Calls;
@@ -52,7 +52,7 @@ pub(super) async fn packages(calls: &mut Calls) {
 /// Images have no versions, and only they have manifests.
 async fn versions(calls: &mut Calls) {
     let package = NpmPackage::new("@acme/ui", "1.0.0");
-    let published = calls.client.publish_npm(&package).await;
+    let published = calls.client.publish(&package).await;
     published.expect_ok("a package");
     let id = "id=npm:@acme/ui";
     for path in [format!("{PATH}?{id}"), format!("{PATH}?{id}&reference=1.0.0")] {
@@ -110,7 +110,7 @@ async fn sbom_worker(calls: &mut Calls, image: &ImageContent) {
     }
     for (operation, end, body) in [
         ("put_sbom_failure", "failure", json!({"reason": "too large"})),
-        ("put_sbom_result", "result", crate::audit::cyclonedx(&[])),
+        ("put_sbom_result", "result", cyclonedx(&[])),
     ] {
         for (name, status) in [("platform/api", 200), ("none", 404)] {
             let path = format!("/api/v1/sbom/{end}?id=image:{name}&version={}", image.digest());

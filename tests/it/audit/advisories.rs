@@ -5,10 +5,12 @@ use std::process::Command;
 use std::time::{Duration, SystemTime};
 
 use cratekeeper_domain::{AdvisoryVersion, Ecosystem};
-use cratekeeper_tests::{Client, OsvDatabase, OsvReport, Setup, figure, installed_tool, wait_for};
+use cratekeeper_tests::{
+    Client, OsvDatabase, OsvReport, Setup, cyclonedx, figure, installed_tool, wait_for,
+};
 use serde_json::{Value, json};
 
-use super::{Registry, cyclonedx};
+use super::Registry;
 
 const PAIRS: usize = 300;
 

@@ -1,9 +1,11 @@
 //! What people see of an audit: the command, the pages and the webhook.
 
-use cratekeeper_tests::{OsvDatabase, OsvReport, Setup, Visitor, WebhookReceiver, wait_until};
+use cratekeeper_tests::{
+    OsvDatabase, OsvReport, Setup, Visitor, WebhookReceiver, cyclonedx, wait_until,
+};
 use serde_json::Value;
 
-use super::{Registry, cyclonedx, image_of};
+use super::{Registry, image_of};
 
 const LODASH: &str = "pkg:npm/lodash@4.17.15";
 const IMAGE: &str = "image:shop/api@1.4";

@@ -1,11 +1,10 @@
 //! Which findings an audit shows, folds or dismisses, and to whom.
 
 use cratekeeper_base::timestamp::{now_ms, rfc3339};
-use cratekeeper_tests::{Client, NpmPackage, OsvDatabase, OsvReport, Setup, wait_for};
+use cratekeeper_tests::{Client, NpmPackage, OsvDatabase, OsvReport, Setup, cyclonedx, wait_for};
 use serde_json::{Value, json};
 
-use super::{Registry, cyclonedx, settled_audit};
-use crate::packages::all_formats::limit;
+use super::{Registry, settled_audit};
 
 const DISMISSALS: &str = "/api/v1/audit/dismissals";
 const LODASH: &str = "pkg:npm/lodash@4.17.15";
@@ -139,7 +138,7 @@ async fn own_packages_are_not_public_ones(registry: &Registry) {
     let notes = report["notes"].to_string();
     assert!(notes.contains("have advisories: npm @acme/secret 1.0.0."), "{notes}");
 
-    limit(&admin, "npm:@acme/secret").await;
+    admin.hide("npm:@acme/secret").await;
     assert_eq!(audit_file(&stranger, "", &list).await, before);
     registry.publish("@acme/app", "1.0.0").await;
     registry.upload("npm:@acme/app@1.0.0", &cyclonedx(&list)).await;
@@ -161,7 +160,7 @@ async fn dismissals_need_ownership(registry: &Registry) {
     }
     let (alice, bob) = (&people[0], &people[1]);
     let package = NpmPackage::new("@acme/shop", "1.0.0");
-    alice.publish_npm(&package).await.expect_ok("the package");
+    alice.publish(&package).await.expect_ok("the package");
     let dismiss = async |client: &Client, advisory: &str, packages: &str| {
         let until = rfc3339(now_ms() + 86_400_000);
         let body = json!({"advisory": advisory, "packages": packages, "reason": "not reachable", "until": until});

@@ -4,12 +4,13 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use cratekeeper_tests::{ImageContent, OsvDatabase, OsvReport, Scratch, Setup, wait_until};
+use cratekeeper_tests::{
+    ImageContent, OsvDatabase, OsvReport, Scratch, Setup, cyclonedx, objects_in, wait_until,
+};
 use serde_json::{Value, json};
 
 use super::findings::audit_file;
-use super::{Registry, cyclonedx, image_of, settled_audit};
-use crate::packages::objects::{objects_in, store_of};
+use super::{Registry, image_of, settled_audit};
 
 const HARMLESS: &str = "pkg:npm/harmless@1.0.0";
 const LODASH: &str = "pkg:npm/lodash@4.17.15";
@@ -81,7 +82,7 @@ async fn versions_need_a_list(registry: &Registry) {
 
 async fn a_lost_list_is_a_gap(registry: &Registry) {
     registry.publish("@acme/app", "2.0.0").await;
-    let store = store_of(&registry.cluster);
+    let store = registry.cluster.store();
     let (before, list) = (objects_in(&store), cyclonedx(&["pkg:npm/lost@1.0.0"]));
     registry.upload("npm:@acme/app@2.0.0", &list).await;
     for object in objects_in(&store).difference(&before) {

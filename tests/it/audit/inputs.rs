@@ -4,7 +4,7 @@ mod kinds;
 
 use cratekeeper_formats::lock_file::KINDS;
 use cratekeeper_tests::{
-    OsvDatabase, OsvReport, Outcome, Setup, Tar, amount, seed, wait_until, zip,
+    OsvDatabase, OsvReport, Outcome, Setup, Tar, amount, cyclonedx, seed, wait_until, zip,
 };
 use fastrand::Rng;
 use serde_json::{Value, json};
@@ -12,8 +12,7 @@ use serde_json::{Value, json};
 use self::kinds::{CHECKED, INPUT_KINDS, InputKind, PROJECT};
 use super::findings::audit_file;
 use super::worker::{has_syft, start_worker};
-use super::{Registry, cyclonedx, image_of_layers, settled_audit};
-use crate::packages::all_formats::limit;
+use super::{Registry, image_of_layers, settled_audit};
 
 const RELEASE: &str = "npm:@acme/app@1.0.0";
 const PASSWORD: &str = "hunter2";
@@ -133,7 +132,7 @@ async fn partial_files_are_named_and_their_gaps_can_be_accepted() {
     assert!(run(&["audit", &empty, "--fail-on=low", "--package=npm:@b/new"]).await.success);
 
     registry.publish("@acme/secret", "1.0.0").await;
-    limit(&admin, "npm:@acme/secret").await;
+    admin.hide("npm:@acme/secret").await;
     let entries = json!([{"name": "@acme/secret"}, {"purl": "pkg:npm/%40acme/secret"}]);
     registry.upload(RELEASE, &json!({"bomFormat": "CycloneDX", "components": entries})).await;
     for route in ["audit", "sbom"] {

@@ -6,16 +6,12 @@ use std::path::PathBuf;
 
 use cratekeeper_tests::{
     Answer, Client, Cluster, ImageContent, NpmPackage, OsvDatabase, S3Server, Scratch, Setup,
-    wait_until,
+    cyclonedx, objects_in, small_image, small_index, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 
-use super::{Registry, cyclonedx};
-use crate::images::{assert_explained, small_image, small_index};
-use crate::packages::cached::copies;
-use crate::packages::{lose_and_restore, objects_in, store_of};
-use crate::rebuild::verified;
+use super::Registry;
 use crate::recall::recall;
 use crate::storage::calendar::Calendar;
 
@@ -43,7 +39,7 @@ async fn store(cluster: &Cluster, route: &str, release: (&str, &str), name: &str
 }
 
 fn objects(cluster: &Cluster) -> Objects {
-    objects_in(&store_of(cluster))
+    objects_in(&cluster.store())
 }
 
 async fn get(client: &Client, (id, version): (&str, &str)) -> Answer {
@@ -70,7 +66,7 @@ async fn store_and_discard(cluster: &Cluster, backup: &[&str]) -> Objects {
     image.push("both", &index).await;
     for version in ["1.0.0", "1.1.0"] {
         let package = NpmPackage::new("@acme/app", version);
-        admin.publish_npm(&package).await.expect_ok(APP);
+        admin.publish(&package).await.expect_ok(APP);
     }
 
     let mut unused = store(cluster, OF_PUBLISHER, (APP, "1.0.0"), "removed").await;
@@ -98,7 +94,7 @@ async fn store_and_discard(cluster: &Cluster, backup: &[&str]) -> Objects {
     let lost = new.first().expect("a new object");
 
     // A repeated upload stores nothing, except to repair the object.
-    fs::remove_file(store_of(cluster).join("images").join(lost)).expect("it is writable");
+    fs::remove_file(cluster.store().join("images").join(lost)).expect("it is writable");
     let repaired = store(cluster, OF_PUBLISHER, (IMAGE, "again"), "again").await;
     assert_eq!(repaired, new);
     unused
@@ -155,9 +151,7 @@ async fn sweep_and_backups_keep_exactly_the_lists_in_use() {
     let osv = OsvDatabase::start().await;
     // The sweep deletes as early as it can.
     let setup = Setup::nodes(1).set("images.restorable_days", 0);
-    let Some(mut calendar) = Calendar::start(setup.set("policy.osv", osv.url())).await else {
-        return;
-    };
+    let mut calendar = Calendar::start(setup.set("policy.osv", osv.url())).await;
     let scratch = calendar.cluster.scratch.path().to_owned();
     let places = ["continued", "new"].map(|name| scratch.join(name).display().to_string());
     let create = |place| ["backup", "create", "--check-tarballs", "all", "--to", place];
@@ -172,7 +166,7 @@ async fn sweep_and_backups_keep_exactly_the_lists_in_use() {
     let cluster = &mut calendar.cluster;
     assert!(objects(cluster).is_disjoint(&unused), "unused lists stay");
     assert_all_lists(&cluster.admin()).await;
-    assert_explained(cluster).await;
+    cluster.assert_explained().await;
 
     let config = cluster.nodes[0].config().display().to_string();
     for place in &places {
@@ -183,8 +177,8 @@ async fn sweep_and_backups_keep_exactly_the_lists_in_use() {
     assert!(objects_in(&scratch.join("new/packages")).is_disjoint(&unused));
 
     cluster.nodes[0].stop().await;
-    verified(&cluster.nodes[0], "rows of lists").await;
-    let restored = lose_and_restore(cluster, &places[0]).await;
+    cluster.nodes[0].verify_derived_data("rows of lists").await;
+    let restored = cluster.lose_and_restore(&places[0]).await;
     assert!(!restored.contains("missing"), "{restored}");
     assert!(objects(cluster).is_disjoint(&unused), "unused lists return");
     cluster.nodes[0].start_and_wait().await;
@@ -198,7 +192,7 @@ async fn replaced_and_removed_lists_leave_the_disk_cache() {
     let registry = Registry::start_with(Setup::nodes(1).store(s3.store())).await;
     let (admin, content) = (registry.cluster.admin(), small_image(1));
     let is_cached = |checksum: &str| {
-        let cached = copies(&registry.cluster.nodes[0]);
+        let cached = registry.cluster.nodes[0].cached_copies();
         cached.iter().any(|(known, _)| known == checksum)
     };
     let store_and_read = async |name: &str| {

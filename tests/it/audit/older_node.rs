@@ -1,12 +1,11 @@
 //! While a node of release 0.4.0 is in the cluster, nothing of feature level 20 is written.
 
-use cratekeeper_tests::{Answer, Client, Setup, older_release};
+use cratekeeper_tests::{Answer, Client, Setup, cyclonedx, older_release, small_image};
 use serde_json::json;
 use time::format_description::well_known::Rfc3339;
 use time::{Duration, OffsetDateTime};
 
-use super::{Registry, cyclonedx};
-use crate::images::small_image;
+use super::Registry;
 
 /// Asks for a list of each origin, a dismissal and a token with the scope `sbom`.
 async fn use_level_20(admin: &Client) -> [Answer; 4] {

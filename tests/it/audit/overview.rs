@@ -1,11 +1,12 @@
 //! The overview of the releases in use, and the messages about their new vulnerabilities.
 
 use cratekeeper_tests::{
-    Client, ImageContent, OsvDatabase, OsvReport, Setup, WebhookReceiver, wait_for, wait_until,
+    Client, ImageContent, OsvDatabase, OsvReport, Setup, WebhookReceiver, cyclonedx, wait_for,
+    wait_until,
 };
 use serde_json::{Value, json};
 
-use super::{Registry, cyclonedx, image_of};
+use super::{Registry, image_of};
 
 const LODASH: &str = "pkg:npm/lodash@4.17.15";
 const HARMLESS: &str = "pkg:npm/harmless@1.0.0";

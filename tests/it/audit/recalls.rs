@@ -3,14 +3,12 @@
 use std::fs;
 
 use cratekeeper_tests::{
-    Client, ImageContent, OsvDatabase, OsvReport, Setup, Visitor, wait_for, wait_until,
+    Client, ImageContent, OsvDatabase, OsvReport, Setup, Visitor, cyclonedx, objects_in,
+    small_image, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 
-use super::{Registry, cyclonedx, settled_audit};
-use crate::images::small_image;
-use crate::packages::names::publisher;
-use crate::packages::{objects_in, store_of};
+use super::{Registry, settled_audit};
 use crate::recall::{Company, Services, listed, recall, warnings};
 
 const CVE: &str = "CVE-2026-1";
@@ -113,7 +111,7 @@ async fn a_recall_names_what_it_lacks_and_nothing_hidden() {
     let mut registry = Registry::start_on(closed, osv).await;
     let admin = registry.cluster.admin();
     admin.publisher("alice").await;
-    let bob = publisher(&admin, "bob").await;
+    let bob = admin.publisher_of_everything("bob").await;
     registry.publish("@acme/ui", "1.0.0").await;
     for (seed, tag, version) in [(1, "own", "1.0.0"), (2, "confused", "9.0.0")] {
         bob.image("shop/web").push(tag, &small_image(seed)).await;
@@ -129,15 +127,15 @@ async fn a_recall_names_what_it_lacks_and_nothing_hidden() {
     registry.succeeds(&["limit", "npm:@acme/*", "--to", "alice"]).await;
     assert!(named(&bob, "npm:@acme/ui@1.0.0").await.is_empty());
 
-    let before = objects_in(&store_of(&registry.cluster));
+    let before = objects_in(&registry.cluster.store());
     registry.upload("npm:@acme/ui@1.0.0", &libssl("3.0.11-1")).await;
     let unchecked = ask(&admin, CVE).await;
     assert!(warnings(&unchecked, "no_advisories").contains("Debian"), "{unchecked}");
 
-    let lost = &objects_in(&store_of(&registry.cluster)) - &before;
+    let lost = &objects_in(&registry.cluster.store()) - &before;
     registry.cluster.nodes[0].stop().await;
     for object in lost {
-        fs::remove_file(store_of(&registry.cluster).join("images").join(object)).unwrap();
+        fs::remove_file(registry.cluster.store().join("images").join(object)).unwrap();
     }
     registry.cluster.nodes[0].start_and_wait().await;
     wait_until("only the lost list is unread", async || {

@@ -1,13 +1,13 @@
 //! Answers stay true while the survey lags behind the registry.
 
 use cratekeeper_tests::{
-    Client, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Visitor, wait_for, wait_until,
+    Client, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Visitor, cyclonedx, mirroring_npm,
+    wait_for, wait_until,
 };
 use futures::future::join_all;
 use serde_json::{Value, json};
 
-use super::{Registry, cyclonedx, settled_audit};
-use crate::public::mirroring_npm;
+use super::{Registry, settled_audit};
 
 /// More than a row of the overview names.
 const WORMS: [&str; 4] = ["worm-a", "worm-b", "worm-c", "worm-d"];
@@ -51,7 +51,7 @@ async fn start(npm: &NpmUpstream) -> Registry {
 
 async fn publish(admin: &Client, name: &str, version: &str, needs: Value) {
     let package = NpmPackage::new(name, version).field("dependencies", needs);
-    admin.publish_npm(&package).await.expect_ok(name);
+    admin.publish(&package).await.expect_ok(name);
 }
 
 async fn search_shows(admin: &Client, verdict: &str, version: &str) -> bool {

@@ -1,9 +1,9 @@
 //! Uploads and downloads of lists: platforms, replacements, refusals and hidden packages.
 
-use cratekeeper_tests::{ImageContent, Setup};
+use cratekeeper_tests::{ImageContent, Setup, cyclonedx};
 
 use super::real_tools::urls;
-use super::{Registry, cyclonedx, image_of};
+use super::{Registry, image_of};
 
 const API: &str = "image:shop/api@1.4";
 const CARGO_LOCK: &str = "version = 4\n[[package]]\nname = \"app\"\nversion = \"1.0.0\"\n\

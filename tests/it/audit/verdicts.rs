@@ -4,13 +4,12 @@ mod plan;
 
 use cratekeeper_tests::{
     Client, Cluster, NpmPackage, NpmUpstream, OsvDatabase, PUBLISHER_SCOPES, Package, Setup,
-    Upstream, Visitor, amount, seed, wait_for, wait_until,
+    Upstream, Visitor, amount, cyclonedx, mirroring_npm, seed, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 
 use self::plan::{OWNERS, Plan, Release};
-use super::{Registry, cyclonedx, image_of, settled_audit};
-use crate::public::mirroring_npm;
+use super::{Registry, image_of, settled_audit};
 
 const VERSION: &str = "1.0.0";
 
@@ -86,7 +85,7 @@ async fn publish(registry: &Registry, release: &Release) {
         Some((_, name)) => {
             let package =
                 NpmPackage::new(name, VERSION).field("dependencies", Value::from_iter(needed));
-            admin.publish_npm(&package).await.expect_ok(id);
+            admin.publish(&package).await.expect_ok(id);
         }
         None => {
             let tables =

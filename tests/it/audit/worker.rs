@@ -4,13 +4,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use cratekeeper_tests::{
-    Client, ImageContent, Process, Scratch, Setup, Tar, cratekeeper, digest_of, figure, free_port,
-    gzip, installed_tool, wait_for, wait_until,
+    Client, ImageContent, Process, Scratch, Setup, Tar, cratekeeper, cyclonedx, digest_of, figure,
+    free_port, gzip, installed_tool, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 use tokio::process::{Child, Command};
 
-use super::{Registry, cyclonedx, image_of, settled_audit};
+use super::{Registry, image_of, settled_audit};
 
 const QUEUE: &str = "/api/v1/sbom/queue";
 const LODASH: (&str, &str) =

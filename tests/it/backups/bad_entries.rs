@@ -2,9 +2,7 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Node, Outcome, Package, Setup, cratekeeper, pages, wait_until};
-
-use super::text;
+use cratekeeper_tests::{Node, Outcome, Package, Setup, cratekeeper, pages, path_text, wait_until};
 
 /// Runs a block of the manual as on the machine of this node.
 async fn run_block(node: &Node, block: &str) -> Outcome {
@@ -14,7 +12,13 @@ async fn run_block(node: &Node, block: &str) -> Outcome {
         .replace("/srv/backup", "\"$1\".backup")
         .replace("cratekeeper ", "\"$0\" ");
     let mut bash = tokio::process::Command::new("bash");
-    bash.args(["-ec", &script, text(&cratekeeper()), text(&node.directory), text(node.config())]);
+    bash.args([
+        "-ec",
+        &script,
+        path_text(&cratekeeper()),
+        path_text(&node.directory),
+        path_text(node.config()),
+    ]);
     bash.output().await.expect("bash starts").into()
 }
 

@@ -3,11 +3,13 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use cratekeeper_tests::{Cluster, Outcome, Package, Setup, amount, say, seed, wait_until};
+use cratekeeper_tests::{
+    Cluster, Outcome, Package, Setup, amount, path_text, say, seed, wait_until,
+};
 use fastrand::Rng;
 use serde_json::Value;
 
-use super::{copy, json, refused, run, text};
+use super::{copy, json, refused, run};
 use crate::rot::damage::{KINDS, files_below, inflict};
 
 /// A stopped node, and a copy of its directory that a test may corrupt.
@@ -32,14 +34,15 @@ impl Volume {
         if purges_log {
             cluster.command(&["cluster", "snapshot"]).await;
         }
-        json(&cluster, &["backup", "create", "--without-packages", "--to", text(&earlier)]).await;
+        json(&cluster, &["backup", "create", "--without-packages", "--to", path_text(&earlier)])
+            .await;
         cluster.nodes[0].stop().await;
         cluster.nodes[0].start_and_wait().await;
         publish(&cluster, 22..25).await;
 
-        let create = ["backup", "create", "--without-packages", "--to", text(&backup)];
+        let create = ["backup", "create", "--without-packages", "--to", path_text(&backup)];
         let running =
-            refused(&cluster, &[&create[..], &["--data-dir", text(&original)]].concat()).await;
+            refused(&cluster, &[&create[..], &["--data-dir", path_text(&original)]].concat()).await;
         assert!(running.contains("the Raft log"), "{running}");
         let complete = json(&cluster, &create).await;
         cluster.nodes[0].kill();
@@ -54,7 +57,7 @@ impl Volume {
         };
         let before = contents();
         let create = ["backup", "create", "--take-over-place", "--output", "json"];
-        let places = ["--to", text(place), "--data-dir", text(&self.data)];
+        let places = ["--to", path_text(place), "--data-dir", path_text(&self.data)];
         let outcome = run(&self.cluster, &[&create[..], &places].concat()).await;
         let created = serde_json::from_str(&outcome.stdout).expect(&outcome.stderr);
         assert!(before == contents(), "the directory has changed");
@@ -79,7 +82,7 @@ impl Volume {
     async fn save_partial(&self) -> (String, Value) {
         let (outcome, created) = self.save().await;
         assert!(!outcome.success && outcome.stderr.contains("is partial"), "{}", outcome.stderr);
-        json(&self.cluster, &["backup", "verify", text(&self.backup)]).await;
+        json(&self.cluster, &["backup", "verify", path_text(&self.backup)]).await;
         (outcome.stderr, created)
     }
 

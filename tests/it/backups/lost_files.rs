@@ -4,14 +4,12 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use cratekeeper_domain::Checksum;
-use cratekeeper_tests::{Package, Setup, Upstream};
+use cratekeeper_tests::{
+    Package, Setup, Upstream, files_below, mirrored_crate_path, mirroring_crates, path_text,
+    serving_images, small_image,
+};
 
-use super::{json, lose_everything, refused, run, text, write};
-use crate::hostile_input::files_below;
-use crate::images::{serving_images, small_image};
-use crate::mirror::{mirroring, tarball_path};
-use crate::packages::lose_and_restore;
-use crate::public::recorded;
+use super::{json, lose_everything, refused, run, write};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restore_replaces_corrupt_files_and_keeps_newer_metadata() {
@@ -23,7 +21,7 @@ async fn a_restore_replaces_corrupt_files_and_keeps_newer_metadata() {
     let record = store.join("public/advisories");
     fs::create_dir_all(store.join("public")).expect("the store is writable");
     write(&record, b"older");
-    json(&cluster, &["backup", "create", "--to", text(&place)]).await;
+    json(&cluster, &["backup", "create", "--to", path_text(&place)]).await;
 
     lose_everything(&mut cluster);
     write(&record, b"newer");
@@ -35,15 +33,15 @@ async fn a_restore_replaces_corrupt_files_and_keeps_newer_metadata() {
         write(file, &vec![0; fs::read(file).expect("a file").len()]);
     }
 
-    let config = text(cluster.nodes[0].config());
-    let restore = ["restore", "--take-over-store", "--from", text(&place), "--config", config];
+    let config = path_text(cluster.nodes[0].config());
+    let restore = ["restore", "--take-over-store", "--from", path_text(&place), "--config", config];
     assert_eq!(json(&cluster, &restore).await["packages"]["copied"], files.len());
     assert_eq!(fs::read(record).expect("a record"), b"newer");
     cluster.nodes[0].start_and_wait().await;
     assert_eq!(admin.download("anvils", "1.0.0").await.body, package.tarball());
     admin.image("acme/api").assert_has("1.0", &small_image(1)).await;
 
-    for name in ["../CLUSTER", text(&store.join("CLUSTER"))] {
+    for name in ["../CLUSTER", path_text(&store.join("CLUSTER"))] {
         let path = format!("/api/v1/backup/metadata/file?name={name}");
         assert_eq!(admin.get(&path).await.status, 400, "{name}");
     }
@@ -53,8 +51,8 @@ async fn a_restore_replaces_corrupt_files_and_keeps_newer_metadata() {
 async fn each_backup_and_restore_reports_a_lost_file() {
     let mut cluster = Setup::nodes(1).start().await;
     let [whole, events] = ["whole", "events"].map(|it| cluster.scratch.path().join(it));
-    let with_packages = ["backup", "create", "--to", text(&whole)];
-    let without = ["backup", "create", "--without-packages", "--to", text(&events)];
+    let with_packages = ["backup", "create", "--to", path_text(&whole)];
+    let without = ["backup", "create", "--without-packages", "--to", path_text(&events)];
     let complete = json(&cluster, &with_packages).await;
 
     let package = Package::new("gone", "1.0.0");
@@ -75,7 +73,7 @@ async fn each_backup_and_restore_reports_a_lost_file() {
     }
 
     cluster.nodes[0].kill();
-    let printed = lose_and_restore(&mut cluster, text(&whole)).await;
+    let printed = cluster.lose_and_restore(path_text(&whole)).await;
     let advice = format!("--until-sequence {} ", complete["sequence"]);
     assert!(printed.contains(&advice), "{printed}");
 }
@@ -84,10 +82,10 @@ async fn each_backup_and_restore_reports_a_lost_file() {
 async fn a_backup_fills_its_gaps_and_keeps_what_the_store_has_lost() {
     let upstream = Upstream::start().await;
     let tarball = upstream.add(&Package::new("anvils", "1.0.0"));
-    let mut cluster = mirroring(1, &upstream).start().await;
-    let (admin, path) = (cluster.admin(), tarball_path("anvils", "1.0.0"));
+    let mut cluster = mirroring_crates(1, &upstream).start().await;
+    let (admin, path) = (cluster.admin(), mirrored_crate_path("anvils", "1.0.0"));
     admin.get(&path).await.expect_ok(&path);
-    recorded(&admin, "license_read", 1).await;
+    admin.recorded("license_read", 1).await;
     let [records, place] = ["tarballs/public", "backup"].map(|it| cluster.scratch.path().join(it));
     fs::create_dir_all(&records).expect("the store is writable");
     for name in ["lost", "corrupt"] {
@@ -96,7 +94,7 @@ async fn a_backup_fills_its_gaps_and_keeps_what_the_store_has_lost() {
     let downloads = cluster.scratch.path().join("tarballs/downloads");
     fs::create_dir_all(&downloads).expect("the store is writable");
     write(&downloads.join("last-uses"), b"uses");
-    let create = ["backup", "create", "--to", text(&place)];
+    let create = ["backup", "create", "--to", path_text(&place)];
     json(&cluster, &create).await;
 
     // Now it is like a backup of release 0.4.0.
@@ -113,7 +111,7 @@ async fn a_backup_fills_its_gaps_and_keeps_what_the_store_has_lost() {
     write(&place.join("metadata/corrupt"), &[0; 64]);
     json(&cluster, &[&create[..], &["--check-tarballs", "all"]].concat()).await;
     cluster.nodes[0].kill();
-    lose_and_restore(&mut cluster, text(&place)).await;
+    cluster.lose_and_restore(path_text(&place)).await;
     for name in ["lost", "corrupt"] {
         assert_eq!(fs::read(records.join(name)).expect(name), b"record");
     }

@@ -1,16 +1,17 @@
 //! The second half of the suite: three nodes publish, mirror, back up, send webhooks and collect garbage.
 
 use cratekeeper_store::Store;
+use cratekeeper_tests::lab::HOUR;
 use cratekeeper_tests::{
-    Cluster, MavenUpstream, Package, S3Server, Scratch, WebhookReceiver, figure, wait_until,
+    Cluster, MavenUpstream, Package, S3Server, Scratch, SweptCluster, WebhookReceiver,
+    mirroring_maven, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::json;
 
 use super::large_file;
-use crate::images::passing_time::{HOUR, Registry};
-use crate::public_maven::{get, mirroring_maven};
+use crate::public_maven::get;
 
 const PUBLIC: &str = "org.example:lib:1.0";
 const LARGE: &str = "/maven/com/acme/large/1.0/large-1.0.jar";
@@ -23,9 +24,7 @@ pub(super) async fn check(mut s3: S3Server, scratch: Scratch) {
         .set("cache.bytes_max", 0)
         .set("images.restorable_days", 0)
         .set("webhook.ci", receiver.settings());
-    let Some(registry) = Registry::start(setup, scratch).await else {
-        return figure("buckets", "skipped: libfaketime is not installed: run scripts/setup");
-    };
+    let registry = SweptCluster::start(setup, scratch).await;
     let (cluster, store) = (&registry.cluster, Store::s3(s3.options("")).await.expect("a client"));
 
     mirror(cluster, &upstream).await;
@@ -85,7 +84,7 @@ async fn webhook_gets_each_event_once(receiver: &WebhookReceiver, store: &Store)
 }
 
 /// The S3 client signs with the time of the server, so the clocks of the nodes can jump.
-async fn collect_garbage(registry: &Registry, store: &Store) {
+async fn collect_garbage(registry: &SweptCluster, store: &Store) {
     let (admin, before) = (&registry.admin, store.list_objects(None).await.expect("a list"));
     let uploaded = admin.send(Method::PUT, LARGE, Some(large_file())).await;
     assert_eq!(uploaded.status, 201, "{}", uploaded.text());

@@ -1,10 +1,10 @@
 //! Small requests cause little traffic with the bucket.
 
-use cratekeeper_tests::{Cluster, FileServer, S3Server, Scratch, wait_until};
+use cratekeeper_tests::{Cluster, FileServer, S3Server, Scratch, mirroring_files, wait_until};
 use reqwest::Method;
 
 use super::Dialect;
-use crate::plain_files::{get, mirroring_files};
+use crate::plain_files::get;
 
 const FILE_BYTES: usize = 4 << 20;
 

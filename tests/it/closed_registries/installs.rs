@@ -4,16 +4,14 @@ use std::fs;
 
 use cratekeeper_tests::{
     ClientNetwork, Cluster, Gem, GemUpstream, GoUpstream, ImageContent, ImageUpstream,
-    MavenUpstream, NpmPackage, NpmUpstream, PackageUser, PypiUpstream, Setup, Wheel, wait_until,
+    MavenUpstream, NpmPackage, NpmUpstream, PackageUser, PypiUpstream, Setup, Wheel, small_index,
+    wait_until,
 };
 use serde_json::json;
 use toml::Table;
 
 use super::{export, import, offline};
 use crate::images::programs::{PROGRAMS, succeeded};
-use crate::images::real_clients::host;
-use crate::images::small_index;
-use crate::public::recorded;
 
 /// For each format, a command that chooses versions without a lock file, installs them, and prints them.
 const BUILDS: [(&str, &str); 5] = [
@@ -82,11 +80,11 @@ pub(crate) async fn one_bundle_is_enough(start_closed: impl AsyncFnOnce(Setup) -
 
     let mut command = closed.tool(&["upstream", "import", &bundle.path]);
     let mut killed = command.spawn().expect("the binary starts");
-    recorded(&closed.admin(), "public_file_used", 1).await;
+    closed.admin().recorded("public_file_used", 1).await;
     killed.kill().await.expect("the import can be killed");
     import(&closed, &bundle, &[]).await;
     let has_all = async || {
-        let uses = recorded(&closed.admin(), "public_file_used", 1).await;
+        let uses = closed.admin().recorded("public_file_used", 1).await;
         uses.len() as u64 == bundle.files
     };
     wait_until("each file has one event", has_all).await;
@@ -168,7 +166,7 @@ impl Upstreams {
         let created = ClientNetwork::new(&cluster.scratch, "closed registries", &programs).await?;
         let network = created.with(&cluster.public_url);
         let skopeo = PROGRAMS.iter().find(|program| program.name == "skopeo")?;
-        let puller = skopeo.user(&skopeo.path()?, &cluster.scratch, "alice", host(cluster));
+        let puller = skopeo.user(&skopeo.path()?, &cluster.scratch, "alice", cluster.host());
         let user = self.user(&network, &cluster.public_url);
         let builds = BUILDS.map(async |(command, expected)| {
             assert_eq!(user.ok(command).await.stdout, expected, "{command}");

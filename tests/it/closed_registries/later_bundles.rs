@@ -2,23 +2,20 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, wait_until};
+use cratekeeper_tests::lab::MINUTE;
+use cratekeeper_tests::{
+    Cluster, NpmPackage, NpmUpstream, mirroring_npm, npm_tarball_path, wait_until,
+};
 
 use super::{Bundle, assert_refused, closed_npm, export, import};
-use crate::public::{
-    Clocks, MINUTE, checked_list, list, mirroring_npm, nodes, recorded, tarball_path, use_version,
-    versions,
-};
+use crate::public::{checked_list, list, versions};
 
 const NAME: &str = "left-pad";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn later_bundles_bring_changes_and_older_ones_undo_nothing() {
     let upstream = NpmUpstream::start().await;
-    let starting = Clocks::start(mirroring_npm(1, &upstream));
-    let Some((open, clocks)) = starting.await else {
-        return;
-    };
+    let open = mirroring_npm(1, &upstream).with_clocks().start().await;
     let closed = closed_npm(3, &upstream).start().await;
     let [first, second] = no_tag_moves_back(&open, &closed, &upstream).await;
     let (admin, old) = (closed.admin(), NpmPackage::new(NAME, "1.0.0"));
@@ -26,17 +23,17 @@ async fn later_bundles_bring_changes_and_older_ones_undo_nothing() {
     let changed = upstream.add(&old.clone().file("fix.js", "a fix"));
     let accept = ["upstream", "accept", "npm/left-pad@1.0.0"];
     open.command(&accept).await;
-    open.admin().get(&tarball_path(&old)).await.expect_ok(NAME);
-    recorded(&open.admin(), "public_file_stored", 1).await;
+    open.admin().get(&npm_tarball_path(&old)).await.expect_ok(NAME);
+    open.admin().recorded("public_file_stored", 1).await;
     let third = export(&open, "third.tar", second.until).await;
     assert_eq!(third.files, 1);
 
     let removed = NpmPackage::new(NAME, "1.1.0");
     upstream.remove(&removed);
     checked_list(&open.admin(), &upstream, NAME).await;
-    clocks.jump(16 * MINUTE);
+    open.jump(16 * MINUTE);
     checked_list(&open.admin(), &upstream, NAME).await;
-    recorded(&open.admin(), "public_version_removed", 1).await;
+    open.admin().recorded("public_version_removed", 1).await;
     let fourth = export(&open, "fourth.tar", third.until).await;
     let advice = format!("upstream export --after {}", second.until);
     assert_refused(&closed, &fourth.path, &advice).await;
@@ -49,11 +46,11 @@ async fn later_bundles_bring_changes_and_older_ones_undo_nothing() {
     let integrity = "/versions/1.0.0/dist/integrity";
     let (listed, expected) = (list(&admin, NAME).await, upstream.document(NAME));
     assert_eq!(listed.pointer(integrity), expected.pointer(integrity));
-    assert_eq!(admin.get(&tarball_path(&old)).await.body, changed);
-    assert_eq!(admin.get(&tarball_path(&removed)).await.status, 403);
+    assert_eq!(admin.get(&npm_tarball_path(&old)).await.body, changed);
+    assert_eq!(admin.get(&npm_tarball_path(&removed)).await.status, 403);
 
     import(&closed, &first, &["--accept", "npm/left-pad@1.0.0"]).await;
-    let chosen = admin.get(&tarball_path(&old)).await.expect_ok(NAME);
+    let chosen = admin.get(&npm_tarball_path(&old)).await.expect_ok(NAME);
     assert_ne!(chosen.body, changed);
     let relisted = list(&admin, NAME).await;
     assert_ne!(relisted.pointer(integrity), expected.pointer(integrity));
@@ -78,11 +75,11 @@ pub(crate) async fn no_tag_moves_back(
     let tag = |version: &str| upstream.edit(NAME, |it| it["dist-tags"]["stable"] = version.into());
     tag("1.0.0");
     for package in &packages[..2] {
-        use_version(open, package).await;
+        open.use_version(package).await;
     }
     let first = export(open, "first.tar", 0).await;
     import(closed, &first, &[]).await;
-    for node in nodes(closed) {
+    for node in closed.admins() {
         let listed = list(&node, NAME).await;
         assert_eq!(versions(&listed), ["1.0.0", "1.1.0"]);
         assert_eq!(listed["dist-tags"]["latest"], "1.1.0");
@@ -93,12 +90,12 @@ pub(crate) async fn no_tag_moves_back(
     let second = export(open, "second.tar", first.until).await;
     assert_eq!((first.files, second.files), (2, 0));
     import(closed, &second, &[]).await;
-    for node in nodes(closed) {
+    for node in closed.admins() {
         let has_moved = async || list(&node, NAME).await["dist-tags"]["stable"] == "1.1.0";
         wait_until("the tag moves on every node", has_moved).await;
     }
     import(closed, &first, &[]).await;
-    for node in nodes(closed) {
+    for node in closed.admins() {
         let stable = &list(&node, NAME).await["dist-tags"]["stable"];
         assert_eq!(stable, "1.1.0", "an older bundle moves a tag back");
     }

@@ -4,14 +4,14 @@ use std::fs;
 use std::time::Duration;
 
 use bytes::Bytes;
-use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, digest_of};
+use cratekeeper_tests::{
+    Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, ago, digest_of, files_beginning_with,
+    mirroring_npm, npm_tarball_path, serving_npm,
+};
 use reqwest::Method;
 use serde_json::json;
 
 use super::{Bundle, assert_refused, export, import, offline};
-use crate::packages::serving_npm;
-use crate::public::bad_files::{copies, store};
-use crate::public::{ago, mirroring_npm, set_rules, tarball_path, use_version};
 
 const TEN_DAYS: Duration = Duration::from_secs(10 * 24 * 60 * 60);
 
@@ -26,10 +26,10 @@ async fn the_names_and_rules_of_a_closed_registry_win() {
     upstream.add_published(&young, &ago(TEN_DAYS));
     let tarballs = [&plain, &taken, &weak, &banned].map(|package| upstream.add(package));
     for package in [&plain, &young, &taken, &weak, &banned] {
-        use_version(&open, package).await;
+        open.use_version(package).await;
     }
     let ban = json!([{"name": "banned", "deny": {"package": "npm:banned"}}]);
-    set_rules(&open.admin(), ban).await;
+    open.admin().set_rules(ban).await;
     let bundle = export(&open, "bundle.tar", 0).await;
     assert_eq!(bundle.files, 4, "a denied version is exported");
 
@@ -51,7 +51,7 @@ async fn the_names_and_rules_of_a_closed_registry_win() {
 
     let admin = closed.admin();
     let own = NpmPackage::new("taken", "0.1.0");
-    admin.publish_npm(&own).await.expect_ok("an own package");
+    admin.publish(&own).await.expect_ok("an own package");
     let printed = import(&closed, &bundle, &[]).await;
     assert!(printed.contains("npm/taken: its name is private"), "{printed}");
     assert!(printed.contains("new files: 3"), "{printed}");
@@ -59,21 +59,21 @@ async fn the_names_and_rules_of_a_closed_registry_win() {
         {"name": "a month old", "deny": {"younger_than": "30d"}},
         {"name": "severe", "deny": {"severity": "high"}},
     ]);
-    set_rules(&admin, rules).await;
+    admin.set_rules(rules).await;
     for (package, status, reason) in
         [(&young, 403, "a month old"), (&weak, 403, "severe"), (&taken, 404, "")]
     {
-        let answer = admin.get(&tarball_path(package)).await;
+        let answer = admin.get(&npm_tarball_path(package)).await;
         assert_eq!(answer.status, status, "{}", package.name);
         assert!(answer.text().contains(reason), "{}", answer.text());
     }
 
-    for copy in copies(&store(&closed), &tarballs[0]) {
+    for copy in files_beginning_with(&closed.store(), &tarballs[0]) {
         fs::remove_file(copy).expect("the test's directory is writable");
     }
     let repaired = import(&closed, &bundle, &[]).await;
     assert!(repaired.contains("new files: 1"), "{repaired}");
-    assert_eq!(admin.get(&tarball_path(&plain)).await.body, tarballs[0]);
+    assert_eq!(admin.get(&npm_tarball_path(&plain)).await.body, tarballs[0]);
     wrong_bodies_are_not_stored(&closed).await;
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cratekeeper_tests::{
     Answer, Cargo, Client, Cluster, Gem, NO_TOKEN, NpmPackage, OsvDatabase, OsvReport, Package,
-    Upstream, UpstreamFault, Wheel, wait_until,
+    Upstream, UpstreamFault, Wheel, ago, small_index, wait_until,
 };
 use futures::{StreamExt, stream};
 use toml::Table;
@@ -15,8 +15,6 @@ use super::installs::Upstreams;
 use super::recorder::{Recorder, Request};
 use super::restores::{back_up, restore};
 use super::{export, import, offline};
-use crate::images::small_index;
-use crate::public::ago;
 
 /// Requests about packages of which no file is downloaded, with their status.
 const WITHOUT_FILES: [(&str, u16); 11] = [

@@ -4,12 +4,11 @@ use std::fs;
 
 use cratekeeper_tests::{
     Cluster, GoUpstream, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Outcome, Setup,
-    wait_until,
+    mirroring_npm, wait_until,
 };
 
 use super::{closed_npm, export, import, offline};
-use crate::packages::lose_and_restore;
-use crate::public::{list, mirroring_npm, recorded, versions};
+use crate::public::{list, versions};
 
 /// The first two will be reported as malware, and the third as vulnerable.
 const FILES: [&str; 3] =
@@ -29,7 +28,7 @@ pub(crate) async fn back_up(cluster: &Cluster) {
 pub(crate) async fn restore(cluster: &mut Cluster) -> String {
     let backup = place(cluster);
     cluster.nodes[0].kill();
-    let printed = lose_and_restore(cluster, &backup).await;
+    let printed = cluster.lose_and_restore(&backup).await;
     cluster.nodes[0].start_and_wait().await;
     printed
 }
@@ -52,7 +51,7 @@ pub(crate) async fn malware_stays_denied(start_closed: impl AsyncFnOnce(Setup) -
     );
 
     wait_until("first downloads", async || statuses(&open).await == [200; 3]).await;
-    recorded(&open.admin(), "public_file_used", 3).await;
+    open.admin().recorded("public_file_used", 3).await;
     let first = export(&open, "first.tar", 0).await;
     import(&closed, &first, &[]).await;
     back_up(&closed).await;
@@ -64,7 +63,7 @@ pub(crate) async fn malware_stays_denied(start_closed: impl AsyncFnOnce(Setup) -
     let other = OsvReport::malware("GHSA-2", "example.net/kit", &[]).in_ecosystem("Go");
     osv.add(other.field("database_specific", serde_json::json!({"cwe_ids": ["CWE-506"]})));
     carry_advisories(&mut open, &closed, [403, 403, 200]).await;
-    recorded(&closed.admin(), "public_version_reported", 3).await;
+    closed.admin().recorded("public_version_reported", 3).await;
     back_up(&closed).await;
 
     let whole = restore(&mut closed).await;

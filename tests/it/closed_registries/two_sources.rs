@@ -1,17 +1,14 @@
 //! Bundles of two registries, and bundles that begin in the middle of a history.
 
+use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
     Cluster, ImageUpstream, MavenUpstream, NpmPackage, NpmUpstream, OsvDatabase, OsvReport,
-    S3Server, Scratch, Setup, wait_until,
+    S3Server, Scratch, Setup, mirroring_npm, npm_tarball_path, small_image, wait_until,
 };
 use serde_json::json;
 use toml::Table;
 
 use super::{assert_refused, closed_npm, export, import, offline};
-use crate::images::small_image;
-use crate::public::{
-    Clocks, MINUTE, mirroring_npm, nodes, recorded, set_rules, tarball_path, use_version,
-};
 
 const PLUGINS: &str = "/org/example/maven-metadata.xml";
 const PLUGIN: &str = "org.example:kit-maven-plugin:1.0";
@@ -30,21 +27,18 @@ async fn bundles_of_two_registries_add_up() {
     let setup = mirroring(3, offline(hub.settings()), offline(maven.settings()));
     let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
-    let (started, other, closed) = tokio::join!(
-        Clocks::start(open()),
+    let (one, other, closed) = tokio::join!(
+        open().with_clocks().start(),
         open().start(),
         setup.store(s3.store()).balanced().start_in(scratch),
     );
-    let Some((one, clocks)) = started else {
-        return;
-    };
     let content = small_image(1);
     let image_files = content.everything().len();
     for (cluster, tag) in [(&one, "1"), (&other, "stable")] {
         hub.add("library/web", tag, &content);
         let admin = cluster.admin();
         admin.image("hub/library/web").assert_has(tag, &content).await;
-        recorded(&admin, "public_file_used", image_files).await;
+        admin.recorded("public_file_used", image_files).await;
     }
     let others = export(&other, "other.tar", 0).await;
 
@@ -53,7 +47,7 @@ async fn bundles_of_two_registries_add_up() {
     maven.files.write_document(PLUGINS, plugins.to_owned());
     let (admin, list) = (one.admin(), format!("/maven{PLUGINS}"));
     admin.get(&list).await.expect_ok(&list);
-    clocks.jump(6 * MINUTE);
+    one.jump(6 * MINUTE);
     use_artifact(&one, &maven, "net.example:lib:1.0", image_files + 1).await;
     let first = export(&one, "first.tar", 0).await;
     use_artifact(&one, &maven, PLUGIN, image_files + 2).await;
@@ -62,7 +56,7 @@ async fn bundles_of_two_registries_add_up() {
     for bundle in [&first, &others, &second] {
         import(&closed, bundle, &[]).await;
     }
-    for node in nodes(&closed) {
+    for node in closed.admins() {
         let has_both = async || {
             let tags = node.get("/v2/hub/library/web/tags/list").await.text();
             tags.contains(r#""1""#) && tags.contains(r#""stable""#)
@@ -78,7 +72,7 @@ async fn use_artifact(open: &Cluster, maven: &MavenUpstream, artifact: &str, use
     maven.publish(artifact, &[]);
     let path = format!("/maven{}", MavenUpstream::path(artifact, ".pom"));
     open.admin().get(&path).await.expect_ok(&path);
-    recorded(&open.admin(), "public_file_used", uses).await;
+    open.admin().recorded("public_file_used", uses).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -86,26 +80,23 @@ async fn a_gap_stops_only_the_import_into_an_offline_upstream() {
     let (upstream, osv) = (NpmUpstream::start().await, OsvDatabase::start().await);
     osv.add(OsvReport::vulnerability("GHSA-1", "left-pad", "1.1.0", "HIGH"));
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
-    let (started, online, closed) = tokio::join!(
-        Clocks::start(setup),
+    let (open, online, closed) = tokio::join!(
+        setup.with_clocks().start(),
         mirroring_npm(1, &upstream).start(),
         closed_npm(1, &upstream).start(),
     );
-    let Some((open, clocks)) = started else {
-        return;
-    };
     let [weak, fixed] = ["1.0.0", "1.1.0"].map(|version| NpmPackage::new("left-pad", version));
     upstream.add(&weak);
     upstream.add(&fixed);
     // The advisories are old when the first package is used.
     open.admin().get("/npm/left-pad").await.expect_ok("a list");
-    clocks.jump(6 * MINUTE);
+    open.jump(6 * MINUTE);
     let removed = json!([{"name": "removed", "deny": {"removed_upstream": true}}]);
-    set_rules(&open.admin(), removed).await;
+    open.admin().set_rules(removed).await;
     let unused = export(&open, "unused.tar", 0).await;
-    use_version(&open, &weak).await;
+    open.use_version(&weak).await;
     let first = export(&open, "first.tar", unused.until).await;
-    use_version(&open, &fixed).await;
+    open.use_version(&fixed).await;
     let second = export(&open, "second.tar", first.until).await;
 
     for cluster in [&online, &closed] {
@@ -125,7 +116,7 @@ async fn a_gap_stops_only_the_import_into_an_offline_upstream() {
         assert!(printed.contains("new files: 1"), "{printed}");
     }
     let severe = json!([{"name": "severe", "deny": {"severity": "high"}}]);
-    set_rules(&closed.admin(), severe).await;
-    let answer = closed.admin().get(&tarball_path(&weak)).await;
+    closed.admin().set_rules(severe).await;
+    let answer = closed.admin().get(&npm_tarball_path(&weak)).await;
     assert!(answer.text().contains("severe"), "{}", answer.status);
 }

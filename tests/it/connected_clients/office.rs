@@ -8,11 +8,11 @@ use cratekeeper_api::PROBE_NAME;
 use cratekeeper_tests::{
     Authority, CertificateFiles, Client, ClientNetwork, Cluster, Gem, GemUpstream, GoUpstream,
     ImageUpstream, Leaf, MavenUpstream, NpmPackage, NpmUpstream, Package, PackageUser,
-    PypiUpstream, Reply, Setup, Upstream, UpstreamFault, Wheel, cratekeeper, digest_of, zip,
+    PypiUpstream, Reply, Setup, Upstream, UpstreamFault, Wheel, cratekeeper, digest_of,
+    small_image, zip,
 };
 use reqwest::Method;
 
-use crate::images::small_image;
 use crate::public_maven::deploy;
 
 /// What `scripts/setup --test` provides, and Maven and Go. Without one of them, the tests are skipped.
@@ -260,9 +260,9 @@ async fn publish_private_packages(admin: &Client) {
     let krate = Package::new("acme-kit", "1.0.0");
     admin.publish(&krate).await.expect_ok("a crate");
     let npm = NpmPackage::new("@acme/kit", "1.0.0");
-    admin.publish_npm(&npm).await.expect_ok("an npm package");
+    admin.publish(&npm).await.expect_ok("an npm package");
     let wheel = Wheel::new("acme-kit", "1.0");
-    admin.publish_wheel(&wheel).await.expect_ok("a wheel");
+    admin.publish(&wheel).await.expect_ok("a wheel");
     deploy(admin, "com.acme:kit:1.0", &[]).await;
     admin.image("acme/kit").push("1", &small_image(2)).await;
 

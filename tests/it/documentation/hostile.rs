@@ -1,10 +1,8 @@
 //! Authors choose the scripts in their documentation, and can upload anything.
 
-use cratekeeper_tests::{Browser, Client, Package, Setup, Tar, gzip};
+use cratekeeper_tests::{Browser, Client, Package, Setup, Tar, docs_archive, gzip};
 use reqwest::Method;
 use serde_json::{Value, json};
-
-use super::{documentation, store};
 
 const PAGE: &str =
     "<!doctype html><title>page</title><script>document.title = 'a script ran'</script>";
@@ -46,7 +44,7 @@ async fn scripts_in_documentation_cannot_act_for_visitors() {
     let published = mallory.publish(&Package::new("anvils", "1.0.0")).await;
     published.expect_ok("a crate");
     let files = [("anvils/attack.html", PAGE), ("anvils/attack.svg", IMAGE)];
-    let stored = store(&mallory, "anvils/1.0.0", documentation(&files)).await;
+    let stored = mallory.store_docs("anvils/1.0.0", docs_archive(&files)).await;
     stored.expect_ok("the documentation");
     every_response_is_isolated(&mallory).await;
 
@@ -137,19 +135,19 @@ async fn hostile_documentation_is_refused() {
         ("a bomb", [gzip(&large.unfinished()), zeros].concat(), 413, "unpacks to more than 1073741824 bytes"),
     ];
     for (name, archive, status, reason) in hostile {
-        let refused = store(&alice, "anvils/1.0.0", archive).await;
+        let refused = alice.store_docs("anvils/1.0.0", archive).await;
         assert_eq!(refused.status, status, "{name}: {}", refused.text());
         assert!(refused.detail().contains(reason), "{name}: {}", refused.detail());
     }
     let others = cluster.admin().publisher("bob").await;
-    let refused = store(&others, "anvils/1.0.0", documentation(&[])).await;
+    let refused = others.store_docs("anvils/1.0.0", docs_archive(&[])).await;
     assert_eq!(refused.status, 403, "{}", refused.text());
-    let refused = store(&alice, "anvils/9.0.0", documentation(&[])).await;
+    let refused = alice.store_docs("anvils/9.0.0", docs_archive(&[])).await;
     assert_eq!(refused.status, 404, "{}", refused.text());
     let events = cluster.admin().get(&format!("/api/v1/events?after={before}")).await.json();
     let events = events["events"].as_array().expect("a list").iter();
     let stored: Vec<&Value> = events.filter(|event| event["type"] == "docs_stored").collect();
     assert!(stored.is_empty(), "{stored:?}");
-    let stored = store(&alice, "anvils/1.0.0", documentation(&[])).await;
+    let stored = alice.store_docs("anvils/1.0.0", docs_archive(&[])).await;
     stored.expect_ok("correct documentation afterwards");
 }

@@ -9,7 +9,7 @@ use cratekeeper_tests::{
 use reqwest::Method;
 use serde_json::json;
 
-use super::{cargo_doc, store};
+use super::cargo_doc;
 
 const REGISTRY: &str = "crates.example.test";
 const PAGE: &str = "/docs/anvils/1.0.0/anvils/index.html";
@@ -39,7 +39,7 @@ async fn documentation_needs_the_same_sign_in() {
     // The search of rustdoc loads many scripts.
     let cargo = site.cluster.cargo("bob");
     cargo.library("anvils", "1.0.0", "");
-    let real = store(&bob, "anvils/1.0.0", cargo_doc(&cargo, "anvils").await).await;
+    let real = bob.store_docs("anvils/1.0.0", cargo_doc(&cargo, "anvils").await).await;
     real.expect_ok("the output of cargo");
     browser.open(&page.replace("steel", "answer")).await;
     browser.wait_text("anvils::answer").await;
@@ -154,7 +154,7 @@ impl Site {
             .file(&format!("{krate}/index.html"), html.as_bytes())
             .file(&format!("{krate}/page.js"), script)
             .file("dependencies.json", libraries.to_string().as_bytes());
-        let stored = store(owner, &format!("{krate}/1.0.0"), archive.tarball()).await;
+        let stored = owner.store_docs(&format!("{krate}/1.0.0"), archive.tarball()).await;
         stored.expect_ok("the documentation");
     }
 
@@ -270,7 +270,7 @@ impl Site {
     async fn limited_crates_need_their_own_host(&self, alice: &Client) {
         self.hide_alices().await;
         let archive = Tar::new().file("alices/index.html", b"").tarball();
-        let refused = store(alice, "alices/1.0.0", archive).await;
+        let refused = alice.store_docs("alices/1.0.0", archive).await;
         let shown = self.reader(alice).await.get(&self.page("alices")).await;
         assert_eq!((refused.status, shown.status), (409, 404));
         for answer in [refused, shown] {

@@ -3,12 +3,11 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use cratekeeper_tests::{Cargo, Client, Package, Visitor, wait_until};
+use cratekeeper_tests::{Cargo, Client, Package, Visitor, mirrored_crate_path, wait_until};
 use futures::future::join_all;
 use reqwest::Method;
 
 use super::site::Site;
-use crate::mirror::tarball_path;
 
 pub(super) const COLUMNS: [&str; 5] =
     ["builds", "uncached files", "publishing", "new public crates", "sign-in"];
@@ -86,7 +85,7 @@ impl Clients {
             self.fetch(),
             download(&impatient, format!("/api/v1/crates/{uncached}/1.0.0/download")),
             self.publish(),
-            download(&self.http, tarball_path(&public.name, "1.0.0")),
+            download(&self.http, mirrored_crate_path(&public.name, "1.0.0")),
             sign_in(site),
         );
         results.into()

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, Node, Process, Reply, wait_until};
+use cratekeeper_tests::{Client, Node, Process, Reply, mirrored_index_path, wait_until};
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::json;
@@ -164,9 +164,7 @@ impl Hang {
                 let threads = cluster.nodes[0].metric("process_threads").await.expect("a metric");
                 assert!(threads < CROWD as f64, "{self:?}: {threads} threads");
             }
-            Hang::Upstream => {
-                crowd(&first, |it| crate::mirror::file_path(&format!("public{it}"))).await
-            }
+            Hang::Upstream => crowd(&first, |it| mirrored_index_path(&format!("public{it}"))).await,
             Hang::Provider => {
                 let token = site.issuer.job_token(json!({"sub": "job"}), &cluster.public_url);
                 crowd(&first.with_token(&token), |_| CONFIG.to_owned()).await;

@@ -7,12 +7,12 @@ use std::process::Command;
 use cratekeeper_tests::lab::SmallDisk;
 use cratekeeper_tests::{
     Cluster, IdentityProvider, Node, Process, S3Server, Scratch, Store, Upstream, WebhookReceiver,
+    signing_in,
 };
 use serde_json::json;
 
 use super::dns::NamedBucket;
 use super::hang::Hang;
-use crate::sign_in::signing_in;
 
 /// The node whose data directory can hang.
 pub(super) const DISK_NODE: usize = 1;

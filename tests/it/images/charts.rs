@@ -3,17 +3,14 @@
 use std::fs;
 
 use cratekeeper_tests::chart::{Helm, Rendering, chart_directory};
-
-use super::real_clients::host;
-use super::{serving_images, small_image, token_for};
+use cratekeeper_tests::{serving_images, small_image};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn charts_install_from_the_registry() {
     let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
-    admin.publisher("alice").await;
-    let alice = token_for(&admin, "alice", &["image:platform/*"]).await;
-    let (host, chart) = (host(&cluster), chart_directory().display().to_string());
+    let alice = admin.publisher_of("alice", &["image:platform/*"]).await;
+    let (host, chart) = (cluster.host(), chart_directory().display().to_string());
     let version = env!("CARGO_PKG_VERSION");
     for helm in Helm::installed() {
         let home = cluster.scratch.path().join(helm.name);

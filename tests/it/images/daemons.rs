@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use cratekeeper_tests::{Client, Cluster, Process, Tar, figure, installed_tool, pages, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, Process, Tar, figure, installed_tool, pages, serving_images, small_index,
+    wait_until,
+};
 use tokio::process::Command;
-
-use super::real_clients::host;
-use super::{serving_images, small_index, token_for};
 
 const PROGRAMS: [&str; 6] = ["docker", "dockerd", "containerd", "ctr", "podman", "buildah"];
 
@@ -102,8 +102,7 @@ async fn clients_with_a_store_get_back_what_they_pushed() {
     }
     let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
-    admin.publisher("alice").await;
-    let alice = token_for(&admin, "alice", &["image:platform/*"]).await;
+    let alice = admin.publisher_of("alice", &["image:platform/*"]).await;
     let data = cluster.scratch.path().join("clients");
     let run = Run::create("images");
     fs::create_dir_all(&data).expect("the test's directory is writable");
@@ -111,12 +110,12 @@ async fn clients_with_a_store_get_back_what_they_pushed() {
     fs::write(data.join("files.tar"), files).expect("the test's directory is writable");
     let _daemons = start_daemons(&cluster, &data, &run.0).await;
     for engine in &ENGINES {
-        let image = format!("{}/platform/{}:1.0.0", host(&cluster), engine.name);
+        let image = format!("{}/platform/{}:1.0.0", cluster.host(), engine.name);
         pack_layout(&data, &image).await;
         let values = [
             ("RUN", run.0.display().to_string()),
             ("DATA", data.display().to_string()),
-            ("HOST", host(&cluster).to_owned()),
+            ("HOST", cluster.host().to_owned()),
             ("IMAGE", image),
             ("SECRET", alice.token().to_owned()),
         ];
@@ -133,7 +132,7 @@ async fn follow_the_guide(cluster: &Cluster, alice: &Client, run: &Path) {
     let mut blocks = guide.expect("there is a guide").blocks.iter();
     let block = blocks.find(|it| it.not_run.as_deref() == Some("the tests of Docker run this"));
     let commands = &block.expect("commands for Docker").commands;
-    let commands = commands.replace("127.0.0.1:8080", host(cluster));
+    let commands = commands.replace("127.0.0.1:8080", cluster.host());
     let place = cluster.scratch.path().join("guide");
     fs::create_dir_all(&place).expect("the test's directory is writable");
     let output = Command::new("bash")

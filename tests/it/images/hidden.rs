@@ -2,13 +2,11 @@
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Answer, Client, Cluster, Image, ImageContent, NO_TOKEN, Visitor, digest_of,
+    Answer, Client, Cluster, Image, ImageContent, NO_TOKEN, Visitor, digest_of, serving_images,
+    small_image,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
-
-use super::{assert_explained, serving_images, small_image, token_for};
-use crate::reading_limits::without_unique_parts;
 
 const HIDDEN: &str = "secret/api";
 const FREE: &str = "vacant/api";
@@ -61,7 +59,7 @@ async fn hidden_images_share_no_blobs() {
     registry.admin.delete(&limits).await.expect_ok("no limit");
     let seen = registry.bob.image(HIDDEN);
     seen.assert_has("1.0.0", &registry.hidden).await;
-    assert_explained(&registry.cluster).await;
+    registry.cluster.assert_explained().await;
 }
 
 impl Registry {
@@ -74,8 +72,8 @@ impl Registry {
         }
         let hidden = small_image(1);
         let registry = Registry {
-            alice: token_for(&admin, "alice", &["image:*"]).await,
-            bob: token_for(&admin, "bob", &["image:*"]).await,
+            alice: admin.token_for("alice", &["image:*"]).await,
+            bob: admin.token_for("bob", &["image:*"]).await,
             signature: ImageContent::about(&hidden, "application/vnd.example.signature", b"signed"),
             hidden,
             admin,
@@ -118,7 +116,7 @@ impl Registry {
                     "{method} {path}: {}",
                     answer.text()
                 );
-                without_unique_parts(&answer).replace(HIDDEN, FREE)
+                answer.without_unique_parts().replace(HIDDEN, FREE)
             };
             assert_eq!(ask(HIDDEN).await, ask(FREE).await, "{method} {path}");
         }
@@ -130,7 +128,7 @@ impl Registry {
         ] {
             let ask = async |name: &str| -> (u16, String) {
                 let answer = client.get(&format!("{path}{name}")).await;
-                (answer.status, without_unique_parts(&answer).replace(HIDDEN, FREE))
+                (answer.status, answer.without_unique_parts().replace(HIDDEN, FREE))
             };
             let (hidden, free) = (ask(HIDDEN).await, ask(FREE).await);
             assert_eq!((hidden.0, &hidden), (404, &free), "{path}");
@@ -144,7 +142,7 @@ impl Registry {
             let open = async |name: &str| {
                 let page = visitor.get(&format!("/packages/image:{name}{query}")).await;
                 assert_eq!(page.status, 404, "{query}");
-                without_unique_parts(&page).replace(HIDDEN, FREE)
+                page.without_unique_parts().replace(HIDDEN, FREE)
             };
             assert_eq!(open(HIDDEN).await, open(FREE).await, "{query}");
         }

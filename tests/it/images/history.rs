@@ -1,10 +1,9 @@
 //! The history of an image says when each tag moved, to what, and who did that. It is also the source of all that nodes know about images.
 
-use cratekeeper_tests::{IdentityProvider, cratekeeper};
+use cratekeeper_tests::{
+    IdentityProvider, cratekeeper, gitlab_job, serving_images, small_image, small_index,
+};
 use serde_json::{Value, json};
-
-use super::{serving_images, small_image, small_index, token_for};
-use crate::trusted_jobs::{gitlab_job, trust};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_history_names_every_move_of_a_tag() {
@@ -12,8 +11,7 @@ async fn the_history_names_every_move_of_a_tag() {
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
-    admin.publisher("alice").await;
-    let alice = token_for(&admin, "alice", &["image:platform/*"]).await;
+    let alice = admin.publisher_of("alice", &["image:platform/*"]).await;
     let image = alice.image("platform/api");
     let (first, second) = (small_index(1), small_image(3));
     image.push("latest", &first).await;
@@ -22,7 +20,7 @@ async fn the_history_names_every_move_of_a_tag() {
     let pipeline = json!({"login": "gitlab.acme.api", "issuer": "gitlab",
         "scopes": ["read", "publish-update"], "crates": ["image:platform/api"],
         "claims": {"project_path": "acme/api"}});
-    trust(&alice, pipeline).await;
+    alice.trust(pipeline).await;
     let claims = gitlab_job(&gitlab, "acme/api");
     let job = gitlab.job_token(&claims, &cluster.public_url);
     let job = admin.with_token(&job).image("platform/api");

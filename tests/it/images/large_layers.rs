@@ -4,14 +4,12 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use cratekeeper_tests::{Cluster, Image, amount, figure};
+use cratekeeper_tests::{Cluster, Image, amount, figure, serving_images};
 use futures::future::join_all;
 use futures::stream;
 use reqwest::Body;
 use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH};
 use sha2::{Digest, Sha256};
-
-use super::serving_images;
 
 /// Number of transfers at the same time.
 const TRANSFERS: usize = 8;

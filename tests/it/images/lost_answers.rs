@@ -5,9 +5,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use cratekeeper_tests::lab::{FaultyStore, Mishap, PartsCall, StoreFault};
-use cratekeeper_tests::{S3Server, Scratch, digest_of, figure, prove_time};
-
-use super::serving_images;
+use cratekeeper_tests::{S3Server, Scratch, digest_of, figure, prove_time, serving_images};
 
 /// Slightly more than one part.
 const LAYER_BYTES: usize = (16 << 20) + 1000;

@@ -4,12 +4,9 @@ use std::fs;
 
 use cratekeeper_tests::{
     BEFORE_FALLBACK, Client, Cluster, IdentityProvider, Image, ImageContent, Package, Setup,
-    avoid_midnight, wait_until_within,
+    avoid_midnight, gitlab_job, serving_images, small_image, small_index, wait_until_within,
 };
 use serde_json::{Value, json};
-
-use super::{assert_explained, serving_images, small_image, small_index};
-use crate::trusted_jobs::{gitlab_job, trust};
 
 const ID: &str = "image:platform/api";
 
@@ -107,7 +104,7 @@ async fn a_removal_takes_only_what_nothing_else_needs() {
     let refused = ["package", "remove", ID, "1.0.0"];
     let refused = cluster.refused_command(&refused).await;
     assert!(refused.contains("has no tag `1.0.0`"), "{refused}");
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -138,7 +135,7 @@ async fn pruning_spares_the_newest_tags() {
     assert_eq!(pruned["removed"][0], small_image(20).digest());
     assert_eq!(image.tags(None).await, ["git-1", "git-3", "git-4", "v1"]);
     assert_eq!(other.tags(None).await, ["git-1"]);
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -156,7 +153,7 @@ async fn pulls_are_counted_and_survive_a_restart() {
     assert_eq!(image.head(&path).await.status, 200);
     let pipeline = json!({"login": "gitlab.acme.api", "issuer": "gitlab", "scopes": ["read"],
         "claims": {"project_path": "acme/api"}});
-    trust(&admin, pipeline).await;
+    admin.trust(pipeline).await;
     let job = gitlab.job_token(gitlab_job(&gitlab, "acme/api"), &cluster.public_url);
     let pulled = admin.with_token(&job).image("platform/api").get(&path).await;
     pulled.expect_ok("the manifest");

@@ -7,14 +7,11 @@ use bytes::Bytes;
 use cratekeeper_domain::ObjectId;
 use cratekeeper_store::{S3Options, Store};
 use cratekeeper_tests::{
-    Answer, Client, Cluster, Image, ImageContent, S3Server, Scratch, cratekeeper, digest_of,
-    wait_until,
+    Answer, Client, Cluster, Image, ImageContent, Node, S3Server, Scratch, cratekeeper, digest_of,
+    serving_images, small_image, small_index, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
-
-use super::{assert_explained, serving_images, small_image, small_index, token_for};
-use crate::packages::cached::copies;
 
 const BASE: &str = "team/base";
 /// Two hidden images. The first one shares the objects of [`BASE`], and the second one has its own.
@@ -67,8 +64,7 @@ async fn manifests_are_found_while_the_store_is_down() {
 async fn lost_objects(in_s3: bool) {
     let registry = Registry::start(2, in_s3).await;
     let admin = registry.cluster.admin_at(0);
-    admin.publisher("bob").await;
-    let bob = token_for(&admin, "bob", &["image:*"]).await;
+    let bob = admin.publisher_of("bob", &["image:*"]).await;
     let nodes = [0, 1].map(|node| registry.cluster.nodes[node].client(bob.token()));
     let content = ImageContent::random(&mut fastrand::Rng::with_seed(1), 6, 1000);
     nodes[0].image(BASE).push("1", &content).await;
@@ -85,7 +81,7 @@ async fn lost_objects(in_s3: bool) {
     if in_s3 {
         a_push_repairs_a_cached_layer(&registry, &nodes).await;
     }
-    assert_explained(&registry.cluster).await;
+    registry.cluster.assert_explained().await;
 }
 
 async fn a_push_repairs_a_cached_layer(registry: &Registry, nodes: &[Client; 2]) {
@@ -248,7 +244,7 @@ impl Registry {
         let setup = serving_images(nodes).set("registry.read_access", "authenticated");
         if !in_s3 {
             let cluster = setup.start_in(scratch).await;
-            let store = Store::disk(cluster.scratch.path().join("tarballs")).await;
+            let store = Store::disk(cluster.store()).await;
             return Registry { cluster, store, s3: None };
         }
         let s3 = S3Server::start(&scratch).await;
@@ -283,7 +279,7 @@ impl Registry {
     }
 
     fn delete_copies(&self, digest: &str) {
-        for (checksum, copy) in self.cluster.nodes.iter().flat_map(copies) {
+        for (checksum, copy) in self.cluster.nodes.iter().flat_map(Node::cached_copies) {
             if digest.ends_with(&checksum) {
                 fs::remove_file(copy).expect("the cache is writable");
             }

@@ -1,10 +1,10 @@
 //! The official conformance suite for registries of container images.
 
-use cratekeeper_tests::{Cluster, S3Server, Scratch, figure, installed_tool, prove_time};
+use cratekeeper_tests::{
+    Cluster, S3Server, Scratch, figure, installed_tool, prove_time, serving_images,
+};
 use serde_json::Value;
 use tokio::process::Command;
-
-use super::{serving_images, token_for};
 
 /// Numbers of operations and of kinds of content in the results. The suite leaves out what it could not test at all.
 const OPERATIONS: usize = 28;
@@ -48,8 +48,7 @@ async fn run(cluster: &Cluster, place: &str) {
         return;
     };
     let admin = cluster.admin();
-    admin.publisher("suite").await;
-    let client = token_for(&admin, "suite", &["image:conformance/*"]).await;
+    let client = admin.publisher_of("suite", &["image:conformance/*"]).await;
     let results = cluster.scratch.path().join("results");
     let host = cluster.public_url.trim_start_matches("http://");
     let output = Command::new(program)

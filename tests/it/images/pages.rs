@@ -1,8 +1,8 @@
 //! The page of an image, and how people find it.
 
-use cratekeeper_tests::{Image, ImageContent, Visitor, avoid_midnight};
-
-use super::{serving_images, small_image, token_for};
+use cratekeeper_tests::{
+    Image, ImageContent, Visitor, avoid_midnight, serving_images, small_image,
+};
 
 const PAGE: &str = "/packages/image:platform/api";
 
@@ -162,8 +162,8 @@ async fn owners_manage_an_image_on_its_page() {
     for login in ["alice", "bob"] {
         admin.publisher(login).await;
     }
-    let alice = token_for(&admin, "alice", &["image:*"]).await;
-    let bob = token_for(&admin, "bob", &["image:*"]).await;
+    let alice = admin.token_for("alice", &["image:*"]).await;
+    let bob = admin.token_for("bob", &["image:*"]).await;
     let image = alice.image("platform/api");
     image.push("latest", &small_image(1)).await;
     // Programs such as cosign set a newer tag, which is not one for people.

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use cratekeeper_tests::{Cluster, IdentityProvider, Image, digest_of, figure};
+use cratekeeper_tests::{
+    Cluster, IdentityProvider, Image, digest_of, figure, gitlab_job, serving_images, small_index,
+};
 use futures::future::join_all;
 use serde_json::json;
 
 use super::programs::{PROGRAMS, Program, failed, succeeded};
-use super::{serving_images, small_index, token_for};
-use crate::trusted_jobs::{gitlab_job, trust};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_client_gets_back_what_it_pushed() {
@@ -16,12 +16,11 @@ async fn every_client_gets_back_what_it_pushed() {
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
-    admin.publisher("alice").await;
-    let alice = token_for(&admin, "alice", &["image:platform/*"]).await;
+    let alice = admin.publisher_of("alice", &["image:platform/*"]).await;
     let pipeline = json!({"login": "gitlab.acme.api", "issuer": "gitlab",
         "scopes": ["read", "publish-new", "publish-update"], "crates": ["image:jobs/*"],
         "claims": {"project_path": "acme/api"}});
-    trust(&admin, pipeline).await;
+    admin.trust(pipeline).await;
     let job = gitlab.job_token(gitlab_job(&gitlab, "acme/api"), &cluster.public_url);
 
     let secrets = [alice.token(), &job];
@@ -67,7 +66,7 @@ async fn manifests_of_docker_and_files_about_images_can_be_pushed() {
         ),
     ] {
         let Some(path) = program.path() else { continue };
-        let user = program.user(&path, scratch, "admin", host(&cluster));
+        let user = program.user(&path, scratch, "admin", cluster.host());
         for command in commands {
             succeeded(command, &user.run(command, &values).await);
         }
@@ -112,7 +111,7 @@ async fn use_it(
     [token, job]: [&str; 2],
 ) -> Option<&'static str> {
     let (name, scratch) = (program.name, &cluster.scratch);
-    let (path, host) = (program.path()?, host(cluster));
+    let (path, host) = (program.path()?, cluster.host());
     let content = small_index(u64::try_from(name.len()).expect("a short name"));
     let own = scratch.path().join(format!("{name}-own"));
     content.write_layout(&own, "all");
@@ -150,7 +149,7 @@ async fn read_closed(cluster: &Cluster, program: &'static Program, token: &str) 
     let Some(path) = program.path() else { return };
     let image = format!("platform/{name}:1.0.0");
     let pull = async |who: &str, secret: Option<&str>| {
-        let user = program.user(&path, scratch, who, host(cluster));
+        let user = program.user(&path, scratch, who, cluster.host());
         if let Some(secret) = secret {
             succeeded("a login", &user.login("alice", secret).await);
         }
@@ -162,9 +161,4 @@ async fn read_closed(cluster: &Cluster, program: &'static Program, token: &str) 
     assert!(Path::new(&to).join("index.json").exists());
     let (refused, _) = pull("no-one", None).await;
     failed(&format!("{name} pulls without a token"), &refused, "token");
-}
-
-/// The address of the registry, as it begins the names of images.
-pub(crate) fn host(cluster: &Cluster) -> &str {
-    cluster.public_url.trim_start_matches("http://")
 }

@@ -1,11 +1,10 @@
 //! Pushes and pulls through a balancer, while the nodes are restarted one after the other, as in an upgrade.
 
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
-use cratekeeper_tests::{Image, ImageContent, amount, figure};
+use cratekeeper_tests::{Image, ImageContent, amount, figure, serving_images, small_image};
 use futures::future::join_all;
-
-use super::{serving_images, small_image};
 
 const CLIENTS: u64 = 3;
 

@@ -2,24 +2,17 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Scratch, Visitor, figure};
-
-use super::passing_time::{DAY, HOUR, Registry};
-use super::{assert_explained, serving_images, small_image, small_index, token_for};
+use cratekeeper_tests::lab::{DAY, HOUR};
+use cratekeeper_tests::{Scratch, SweptCluster, Visitor, serving_images, small_image, small_index};
 
 const ID: &str = "image:platform/api";
 const HISTORY: &str = "/packages/image:platform/api?tab=history";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn removed_images_can_be_restored_for_a_day() {
-    let Some(registry) = Registry::start(serving_images(1), Scratch::new()).await else {
-        let reason = "skipped: libfaketime is not installed: run scripts/setup";
-        figure("restored_tags", reason);
-        return;
-    };
+    let registry = SweptCluster::start(serving_images(1), Scratch::new()).await;
     let (cluster, admin) = (&registry.cluster, &registry.admin);
-    admin.publisher("bob").await;
-    let bob = token_for(admin, "bob", &["image:*"]).await;
+    let bob = admin.publisher_of("bob", &["image:*"]).await;
     let visitor = Visitor::new(&cluster.public_url);
     let [owner, other] = [admin, &bob].map(|client| visitor.with_token(client.token()));
     let image = admin.image("platform/api");
@@ -49,11 +42,11 @@ async fn removed_images_can_be_restored_for_a_day() {
     let too_late = owner.submit(HISTORY, &[("restore", "forgotten")]).await;
     assert_eq!(too_late.status, 404, "{}", too_late.text());
     assert!(too_late.text().contains("more than a day ago"));
-    assert_explained(cluster).await;
+    cluster.assert_explained().await;
 }
 
 /// As after the restore of a backup, which leaves out removed manifests.
-async fn a_missing_object_is_no_fault(registry: &Registry, owner: &Visitor) {
+async fn a_missing_object_is_no_fault(registry: &SweptCluster, owner: &Visitor) {
     let (image, content) = (registry.admin.image("platform/web"), small_image(5));
     let before = registry.objects();
     image.push("lost", &content).await;

@@ -1,12 +1,12 @@
 //! An image replaces what runs in production, and cargo keeps tokens in plain files. So a credential can only change images if its patterns name
 //! them.
 
-use cratekeeper_tests::{Client, IdentityProvider, NO_TOKEN, PUBLISHER_SCOPES, digest_of};
+use cratekeeper_tests::{
+    Client, IdentityProvider, NO_TOKEN, PUBLISHER_SCOPES, digest_of, gitlab_job, serving_images,
+    small_image,
+};
 use reqwest::Method;
 use serde_json::json;
-
-use super::{assert_explained, serving_images, small_image, token_for};
-use crate::trusted_jobs::{gitlab_job, trust};
 
 /// Patterns of credentials, and whether these can change the image `platform/api`.
 const PATTERNS: [(&[&str], bool); 8] = [
@@ -26,19 +26,18 @@ async fn tokens_for_crates_change_no_images() {
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
     let cluster = setup.start().await;
     let admin = cluster.admin();
-    admin.publisher("alice").await;
-    let owner = token_for(&admin, "alice", &["image:platform/api"]).await;
+    let owner = admin.publisher_of("alice", &["image:platform/api"]).await;
     let image = owner.image("platform/api");
     image.push("1.0.0", &small_image(1)).await;
 
     for (number, (patterns, can_change)) in PATTERNS.into_iter().enumerate() {
-        let token = token_for(&admin, "alice", patterns).await;
+        let token = admin.token_for("alice", patterns).await;
         assert_changes(&admin, &token, patterns, can_change).await;
 
         let project = format!("acme/project-{number}");
         let pipeline = json!({"login": "alice", "issuer": "gitlab", "crates": patterns,
             "scopes": PUBLISHER_SCOPES, "claims": {"project_path": project}});
-        trust(&admin, pipeline).await;
+        admin.trust(pipeline).await;
         let job = gitlab.job_token(gitlab_job(&gitlab, &project), &cluster.public_url);
         assert_changes(&admin, &admin.with_token(&job), patterns, can_change).await;
     }
@@ -48,7 +47,7 @@ async fn tokens_for_crates_change_no_images() {
     let (_, token) = admin.create_token("root2", &token).await;
     assert_changes(&admin, &admin.with_token(&token), &[], true).await;
     image.assert_has("1.0.0", &small_image(1)).await;
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }
 
 /// In a container network, the public URL may lead nowhere.
@@ -75,8 +74,7 @@ async fn a_pipeline_owns_the_images_that_it_may_change() {
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
     let cluster = setup.start().await;
     let admin = cluster.admin();
-    admin.publisher("alice").await;
-    let alice = token_for(&admin, "alice", &["image:*"]).await;
+    let alice = admin.publisher_of("alice", &["image:*"]).await;
     for name in ["other", "platform", "platform-old/api", "platform/api"] {
         alice.image(name).push("1.0.0", &small_image(1)).await;
     }
@@ -101,7 +99,7 @@ async fn a_pipeline_owns_the_images_that_it_may_change() {
     let job = gitlab.job_token(gitlab_job(&gitlab, "acme/project-0"), &cluster.public_url);
     let job = admin.with_token(&job).image("platform/api");
     job.push("2.0.0", &small_image(2)).await;
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }
 
 /// Tries every kind of change.

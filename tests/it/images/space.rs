@@ -3,22 +3,11 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use cratekeeper_tests::lab::{DAY, HOUR, MINUTE};
 use cratekeeper_tests::{
-    Image, ImageContent, Scratch, digest_of, figure, older_release, test_name, wait_until,
+    Image, ImageContent, Scratch, SweptCluster, digest_of, older_release, serving_images,
+    small_image, wait_until,
 };
-
-use super::passing_time::{DAY, HOUR, MINUTE, Registry};
-use super::{assert_explained, serving_images, small_image};
-
-/// Returns `None` without libfaketime.
-async fn start() -> Option<Registry> {
-    let registry = Registry::start(serving_images(1), Scratch::new()).await;
-    if registry.is_none() {
-        let reason = "skipped: libfaketime is not installed: run scripts/setup";
-        figure(&test_name(), reason);
-    }
-    registry
-}
 
 async fn remove(image: &Image, content: &ImageContent) {
     let path = format!("manifests/{}", content.digest());
@@ -28,9 +17,7 @@ async fn remove(image: &Image, content: &ImageContent) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_exists_can_be_named_for_12_hours() {
-    let Some(registry) = start().await else {
-        return;
-    };
+    let registry = SweptCluster::start(serving_images(1), Scratch::new()).await;
     let image = registry.admin.image("platform/api");
     let [first, last, unused] = [1, 2, 3].map(small_image);
     for blob in [&first, &last, &unused].map(|it| &it.blobs).into_iter().flatten() {
@@ -70,14 +57,12 @@ async fn what_exists_can_be_named_for_12_hours() {
         .await;
     image.assert_has("first", &first).await;
     image.assert_has("last", &last).await;
-    assert_explained(&registry.cluster).await;
+    registry.cluster.assert_explained().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unused_layers_are_gone_after_restorable_days() {
-    let Some(registry) = start().await else {
-        return;
-    };
+    let registry = SweptCluster::start(serving_images(1), Scratch::new()).await;
     let [image, other] = ["platform/api", "other/api"].map(|name| registry.admin.image(name));
     let [kept, shared, unused] = [1, 2, 3].map(small_image);
     for (tag, content) in [("kept", &kept), ("shared", &shared), ("unused", &unused)] {
@@ -106,14 +91,12 @@ async fn unused_layers_are_gone_after_restorable_days() {
     image.assert_has("kept", &kept).await;
     other.assert_has("shared", &shared).await;
     other.assert_has("cache", &cache).await;
-    assert_explained(&registry.cluster).await;
+    registry.cluster.assert_explained().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_from_before_a_sweep_restores_all_images() {
-    let Some(mut registry) = start().await else {
-        return;
-    };
+    let mut registry = SweptCluster::start(serving_images(1), Scratch::new()).await;
     let (image, content) = (registry.admin.image("platform/api"), small_image(1));
     image.push("1.0.0", &content).await;
     let place = registry.cluster.scratch.path().join("backup");
@@ -149,9 +132,7 @@ async fn a_backup_from_before_a_sweep_restores_all_images() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_single_node_warns_that_a_wrong_clock_delays_deletions() {
-    let Some(registry) = start().await else {
-        return;
-    };
+    let registry = SweptCluster::start(serving_images(1), Scratch::new()).await;
     registry.jump(60 * DAY);
     registry.admin.create_account("alice", "reader").await.expect_ok("an event");
     registry.jump(0);
@@ -164,9 +145,7 @@ async fn a_single_node_warns_that_a_wrong_clock_delays_deletions() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_owner_of_the_store_deletes() {
-    let Some(registry) = start().await else {
-        return;
-    };
+    let registry = SweptCluster::start(serving_images(1), Scratch::new()).await;
     let (image, content) = (registry.admin.image("platform/api"), small_image(1));
     image.push("1.0.0", &content).await;
     remove(&image, &content).await;
@@ -198,9 +177,7 @@ async fn an_upgrade_does_not_change_when_an_object_is_deleted() {
         return;
     };
     let setup = serving_images(1).binary(&older);
-    let Some(mut registry) = Registry::start(setup, Scratch::new()).await else {
-        return;
-    };
+    let mut registry = SweptCluster::start(setup, Scratch::new()).await;
     let (image, content) = (registry.admin.image("platform/api"), small_image(1));
     image.push("1.0.0", &content).await;
     remove(&image, &content).await;

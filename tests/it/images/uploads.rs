@@ -4,21 +4,19 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use cratekeeper_tests::{Image, Node, digest_of, wait_for, wait_until};
+use cratekeeper_tests::{
+    Image, Node, bytes_below, digest_of, serving_images, small_image, wait_for, wait_until,
+};
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::{serving_images, small_image, token_for};
-use crate::snapshots::bytes_below;
-
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_continues_on_any_node() {
     let mut cluster = serving_images(3).quick_elections().start().await;
     let admin = cluster.admin();
-    admin.publisher("alice").await;
-    let alice = token_for(&admin, "alice", &["image:platform/*"]).await;
+    let alice = admin.publisher_of("alice", &["image:platform/*"]).await;
     for pieces in [1, 3] {
         let leader = cluster.leader().await;
         let nodes = [leader, (leader + 1) % 3, (leader + 2) % 3];
@@ -87,7 +85,7 @@ async fn a_wrong_piece_or_digest_ends_no_upload_on_one_node() {
     finished.await.expect("the whole blob");
     let blob = image.get(&format!("blobs/{digest}")).await;
     assert!(blob.expect_ok("the blob").body == whole);
-    joining_outlasts_the_client(&image, &cluster.scratch.path().join("tarballs")).await;
+    joining_outlasts_the_client(&image, &cluster.store()).await;
 }
 
 /// Some balancers give up before the node has joined the pieces of a large layer. The client then finds the layer when it tries again.
@@ -127,8 +125,7 @@ async fn slow_uploads_of_one_account_do_not_block_others_on_one_node() {
     const UPLOADS_MAX: usize = 64;
     let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
-    admin.publisher("alice").await;
-    let alice = token_for(&admin, "alice", &["image:*"]).await;
+    let alice = admin.publisher_of("alice", &["image:*"]).await;
     let image = alice.image("platform/api");
     let address = image.begin_upload().await.expect("an upload");
     let node = &cluster.nodes[0];

@@ -1,12 +1,11 @@
 //! Dry runs, and what wrong arguments and a broken old registry get.
 
-use cratekeeper_tests::{Reply, Setup, Upstream};
+use cratekeeper_tests::{Reply, Setup, Upstream, serving_all_formats};
 use serde_json::json;
 
 use super::stage::{NpmStage, command, package, packages, problems, run, succeeded, write};
 use super::{column, ui};
 use crate::import::{add, yank};
-use crate::packages::all_formats::serving_all_formats;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn dry_runs_change_nothing_and_predict_the_import() {

@@ -6,14 +6,14 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use cratekeeper_domain::Format;
 use cratekeeper_tests::recorded_registries::{Product, RecordedRegistry, Role};
 use cratekeeper_tests::{
-    Cluster, MavenUpstream, NpmPackage, NpmUpstream, Reply, ScriptedServer, Wheel, zip,
+    Cluster, MavenUpstream, NpmPackage, NpmUpstream, Reply, ScriptedServer, Wheel,
+    serving_all_formats, zip,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use super::selection::import;
 use super::stage::{command, problems, report, run, write};
-use crate::packages::all_formats::serving_all_formats;
 
 async fn nexus(repositories: &[(&str, Format)]) -> RecordedRegistry {
     let old = RecordedRegistry::start(Product::Nexus).await;

@@ -1,10 +1,9 @@
 //! The first run of a company with many names that no namespace contains.
 
-use cratekeeper_tests::{NpmPackage, NpmUpstream, Reply};
+use cratekeeper_tests::{NpmPackage, NpmUpstream, Reply, serving_all_formats};
 
 use super::stage::NpmStage;
 use super::ui;
-use crate::packages::all_formats::serving_all_formats;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn many_names_can_be_claimed_before_an_upstream_learns_them() {

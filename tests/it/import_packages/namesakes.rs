@@ -2,12 +2,10 @@
 
 use cratekeeper_domain::Format;
 use cratekeeper_tests::recorded_registries::{Product, RecordedRegistry, Role};
-use cratekeeper_tests::{Client, Cluster, Package, Upstream, Wheel};
+use cratekeeper_tests::{Client, Cluster, Package, Upstream, Wheel, serving_all_formats};
 
 use super::selection::import;
 use super::stage::{command, problems, run, succeeded};
-use crate::images::token_for;
-use crate::packages::all_formats::serving_all_formats;
 
 const OWNER: [&str; 2] = ["--owner", "alice"];
 
@@ -16,8 +14,7 @@ async fn an_old_file_or_owner_does_not_make_a_package_the_old_one() {
     let cluster = serving_all_formats(1).start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
-    admin.publisher("bob").await;
-    let bob = token_for(&admin, "bob", &["*", "pypi:*"]).await;
+    let bob = admin.publisher_of("bob", &["*", "pypi:*"]).await;
     python_namesakes_are_taken(&cluster, &bob).await;
     crate_namesakes_are_refused(&cluster, &bob).await;
 }
@@ -32,7 +29,7 @@ async fn python_namesakes_are_taken(cluster: &Cluster, bob: &Client) {
             old.add_wheel("own", &Wheel::new(name, version));
         }
         for version in versions_here {
-            bob.publish_wheel(&Wheel::new(name, version)).await.expect_ok(name);
+            bob.publish(&Wheel::new(name, version)).await.expect_ok(name);
         }
     }
     cluster.command(&["owner", "add", "pypi:acme-shared", "alice"]).await;

@@ -4,13 +4,12 @@ use cratekeeper_domain::Format;
 use cratekeeper_tests::recorded_registries::{Product, RecordedRegistry, Role};
 use cratekeeper_tests::{
     Cluster, Gem, GemUpstream, GoUpstream, MavenUpstream, NpmPackage, NpmUpstream, PypiUpstream,
-    Reply, Wheel, zip,
+    Reply, Wheel, serving_all_formats, zip,
 };
 use serde_json::{Value, json};
 
 use super::stage::{NpmStage, command, package, packages, problems, report, write};
 use super::{column, ui};
-use crate::packages::all_formats::serving_all_formats;
 
 const FORMATS: [Format; 5] = [Format::Npm, Format::Pypi, Format::Maven, Format::Go, Format::Gem];
 
@@ -194,7 +193,7 @@ async fn without_an_upstream_only_our_names_are_copied() {
     }
     // Anyone could have taken this name before the import.
     cluster.command(&["namespace", "claim", "npm:@shop"]).await;
-    cluster.admin().publish_npm(&cart("9.0.0")).await.expect_ok("a publish");
+    cluster.admin().publish(&cart("9.0.0")).await.expect_ok("a publish");
 
     let first = stage.import(&[]).await;
     assert!(!first.success);

@@ -1,10 +1,8 @@
 //! A node next to an old registry for npm, and what all tests of imports do.
 
-use cratekeeper_tests::{Cluster, NpmUpstream, Outcome};
+use cratekeeper_tests::{Cluster, NpmUpstream, Outcome, serving_all_formats};
 use serde_json::Value;
 use tokio::process::Command;
-
-use crate::packages::all_formats::serving_all_formats;
 
 pub(super) struct NpmStage {
     pub(super) cluster: Cluster,

@@ -1,15 +1,14 @@
 //! Lists, the API and pages show the dates of the old registry, and nothing announces an old version. Copies of the registry agree.
 
 use cratekeeper_tests::{
-    Client, Cluster, NpmPackage, Visitor, WebhookReceiver, Wheel, wait_until, zip,
+    Client, Cluster, NpmPackage, TestPackage, Visitor, WebhookReceiver, Wheel, objects_in,
+    serving_all_formats, wait_until, zip,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{Old, package, pom, text};
-use crate::packages::all_formats::{gem, serving_all_formats};
-use crate::packages::{lose_and_restore, objects_in, rebuild, store_of};
-use crate::snapshots::{applied, purge_beyond};
+use crate::packages::rebuild;
 
 const UI: &str = "npm:@acme/ui";
 
@@ -46,7 +45,8 @@ fn versions() -> [Old; 6] {
         Old::new("go:example.com/acme/kit", "v1.0.0")
             .file("v1.0.0.zip", go_zip)
             .file("v1.0.0.mod", module),
-        Old::new("gem:acme_kit", "1.0.0").file("acme_kit-1.0.0.gem", gem("kit", None)),
+        Old::new("gem:acme_kit", "1.0.0")
+            .file("acme_kit-1.0.0.gem", TestPackage::sample("gem", "kit").gem()),
     ]
 }
 
@@ -74,12 +74,12 @@ async fn imported_versions_are_as_old_as_they_were_there() {
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
     lists_have_the_old_dates(&cluster).await;
-    let (sequence, objects) = (admin.sequence().await, objects_in(&store_of(&cluster)));
+    let (sequence, objects) = (admin.sequence().await, objects_in(&cluster.store()));
     for old in versions() {
         assert_eq!(old.import(&admin).await, json!([]), "{}", old.id);
     }
     assert_eq!(admin.sequence().await, sequence);
-    assert_eq!(objects_in(&store_of(&cluster)), objects);
+    assert_eq!(objects_in(&cluster.store()), objects);
     let history = admin.history().await;
     let uploads = history.iter().filter(|it| it["type"] == "files_published");
     assert_eq!(uploads.count(), versions().len(), "one event for each");
@@ -133,7 +133,7 @@ async fn only_new_versions_are_news(admin: &Client, receiver: &WebhookReceiver) 
     let (tag, version) = ("/npm/-/package/@acme%2fui/dist-tags/old", json!("1.0.0"));
     admin.put_json(tag, &version).await.expect_ok("a tag");
     let new = NpmPackage::new("@acme/ui", "3.0.0");
-    admin.publish_npm(&new).await.expect_ok("a new version");
+    admin.publish(&new).await.expect_ok("a new version");
     let late = Old::npm("@acme/ui", "2.1.0").at("2022-01-01T00:00:00Z");
     late.import(admin).await;
     assert_eq!(newest_version(admin).await, "3.0.0");
@@ -176,7 +176,7 @@ async fn a_backup_keeps_everything(cluster: &mut Cluster) {
     assert!(created.contains(" 0 missing"), "{created}");
     cluster.nodes[0].stop().await;
     rebuild(&cluster.nodes[0].directory).await;
-    lose_and_restore(cluster, place).await;
+    cluster.lose_and_restore(place).await;
     cluster.nodes[0].start_and_wait().await;
     assert!(everything(&admin).await == before, "a restore has lost some");
 }
@@ -208,10 +208,10 @@ async fn imports_wait_for_their_level_and_reach_every_node() {
     })
     .await;
     lists_have_the_old_dates(&cluster).await;
-    let seen = applied(&cluster, 0).await;
+    let seen = cluster.applied(0).await;
     // The snapshot must contain more than that.
     admin.create_account("bob", "publisher").await;
-    purge_beyond(&cluster, seen).await;
+    cluster.purge_beyond(seen).await;
     let new = cluster.add_node();
     new.unset("cluster.feature_level_max");
     new.start();

@@ -1,13 +1,11 @@
 //! Versions gain files, but no file changes. A request has all of its effect, or none.
 
 use cratekeeper_domain::limits::{IMPORT_FILES_MAX, SNAPSHOT_BUILDS_MAX};
-use cratekeeper_tests::{Client, Cluster};
+use cratekeeper_tests::{Client, Cluster, objects_in, serving_all_formats};
 use reqwest::Method;
 use serde_json::json;
 
 use super::{Old, must_be_refusal, package, pom, text};
-use crate::packages::all_formats::serving_all_formats;
-use crate::packages::{objects_in, store_of};
 
 const KIT: &str = "maven:com.acme:kit";
 const SNAPSHOT: &str = "2.0-SNAPSHOT";
@@ -66,7 +64,7 @@ async fn bad_requests_store_nothing(cluster: &Cluster) {
         old.must_be_refused(&admin, status, part).await;
     }
     assert_eq!(admin.sequence().await, sequence);
-    assert_eq!(objects_in(&store_of(cluster)).len(), 0);
+    assert_eq!(objects_in(&cluster.store()).len(), 0);
 }
 
 async fn a_version_gains_files(cluster: &Cluster) {
@@ -79,7 +77,7 @@ async fn a_version_gains_files(cluster: &Cluster) {
     other.must_be_refused(&admin, 409, part).await;
     let more = sources(first).at("2999-01-01T00:00:00Z");
     assert_eq!(more.import(&admin).await, json!(["kit-1.0-sources.jar"]));
-    assert_eq!(objects_in(&store_of(cluster)).len(), 3);
+    assert_eq!(objects_in(&cluster.store()).len(), 3);
     let version = &package(&admin, KIT).await["versions"][0];
     assert_eq!(version["published_at"], "2020-02-03T10:15:00Z");
     assert!(version["updated_at"].as_str() < Some("2999"), "{version}");

@@ -1,10 +1,9 @@
 //! Which names an import can use, who owns what arrives, and who can read it.
 
-use cratekeeper_tests::{Client, Cluster, NpmPackage, NpmUpstream};
+use cratekeeper_tests::{Client, Cluster, NpmPackage, NpmUpstream, serving_all_formats};
 use serde_json::{Value, json};
 
 use super::{Old, must_be_refusal, package, text};
-use crate::packages::all_formats::serving_all_formats;
 
 async fn name(admin: &Client, id: &str) -> Value {
     let path = format!("/api/v1/package/import?id={id}");
@@ -34,7 +33,7 @@ async fn an_import_accepts_old_names_but_takes_no_public_ones() {
 }
 
 async fn similar_names_stay_apart(admin: &Client) {
-    let new = admin.publish_npm(&NpmPackage::new("OldTool", "1.0.0")).await;
+    let new = admin.publish(&NpmPackage::new("OldTool", "1.0.0")).await;
     must_be_refusal(&new, 400, "capital letters");
     for name in ["OldTool", "JSONStream"] {
         Old::npm(name, "1.0.0").import(admin).await;
@@ -44,7 +43,7 @@ async fn similar_names_stay_apart(admin: &Client) {
     assert_eq!(asked["refusal"], Value::Null);
     Old::npm("jsonstream", "2.0.0").import(admin).await;
     let next = NpmPackage::new("JSONStream", "1.1.0");
-    admin.publish_npm(&next).await.expect_ok("a later version");
+    admin.publish(&next).await.expect_ok("a later version");
     let old = text(admin, "/npm/JSONStream").await;
     assert!(old.contains("1.1.0") && !old.contains("2.0.0"), "{old}");
     assert_eq!(name(admin, "npm:JSONStream").await["exists"], true);

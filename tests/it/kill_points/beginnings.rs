@@ -2,11 +2,9 @@
 
 use std::path::Path;
 
-use cratekeeper_tests::{Cluster, Node, Package, Setup};
+use cratekeeper_tests::{Cluster, Node, Package, Setup, Workload, assert_nothing_lost, path_text};
 
 use super::{ends_at, report_points};
-use crate::backups::text;
-use crate::workload::{Workload, assert_nothing_lost};
 
 pub(super) const GROUPS: &[&[&str]] = &[FOUNDING, STARTING, RESTORING, REBUILDING];
 
@@ -44,7 +42,7 @@ async fn founding_rebuild_and_restore_survive_a_crash_at_any_point() {
 
     let history = cluster.one_history().await;
     cluster.nodes[0].stop().await;
-    let directory = text(&cluster.nodes[0].directory).to_owned();
+    let directory = path_text(&cluster.nodes[0].directory).to_owned();
     let rebuild = ["rebuild", "--data-dir", &directory];
     for point in REBUILDING {
         run_to(&cluster.nodes[0], point, &rebuild).await;
@@ -72,7 +70,7 @@ async fn restore(cluster: &mut Cluster) {
     let node = &mut cluster.nodes[0];
     let backup = cluster.scratch.path().join("backup");
     let paths: [&Path; 3] = [&backup, &node.directory, node.config()];
-    let [backup, directory, config] = paths.map(|path| text(path).to_owned());
+    let [backup, directory, config] = paths.map(|path| path_text(path).to_owned());
     let create = ["backup", "create", "--to", &backup, "--config", &config];
     let create = [&create[..], &["--data-dir", &directory]].concat();
     let interrupted = async || {
@@ -86,7 +84,7 @@ async fn restore(cluster: &mut Cluster) {
     std::fs::remove_dir_all(packages).expect("the backup has packages");
     interrupted().await;
     node.wipe();
-    let store = cluster.scratch.path().join("tarballs");
+    let store = cluster.store();
     std::fs::remove_dir_all(store).expect("the test's directory is writable");
     let restore = ["restore", "--from", &backup, "--config", &config];
     for point in [&[COPIED][..], RESTORING].concat() {

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, Cluster, Package, Setup, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, Package, Setup, Workload, assert_nothing_lost, wait_until,
+};
 use serde_json::json;
 
 use super::{ends_at, report_points};
-use crate::workload::{Workload, assert_nothing_lost};
 
 pub(super) const GROUPS: &[&[&str]] = &[VOTING, DEPOSED, LETTING_IN, JOINING, LEAVING];
 

@@ -1,10 +1,9 @@
 //! Kill points of a publish, of a snapshot that is created at the same time, and of a node that stops.
 
-use cratekeeper_tests::{Client, Cluster, Setup};
+use cratekeeper_tests::{Client, Cluster, Setup, Workload, assert_nothing_lost};
 use reqwest::Method;
 
 use super::{ends_at, report_points};
-use crate::workload::{Workload, assert_nothing_lost};
 
 pub(super) const GROUPS: &[&[&str]] = &[ANYWHERE, LEADER, FOLLOWER, STOPPING];
 

@@ -1,10 +1,8 @@
 //! Kill points of a node that was down too long. It receives a snapshot, installs it and uses it as its state.
 
-use cratekeeper_tests::Setup;
+use cratekeeper_tests::{Setup, Workload, assert_nothing_lost};
 
 use super::{ends_at, report_points};
-use crate::snapshots::{applied, purge_beyond};
-use crate::workload::{Workload, assert_nothing_lost};
 
 pub(super) const GROUPS: &[&[&str]] = &[RECEIVING];
 
@@ -39,10 +37,10 @@ async fn receiving_a_snapshot_survives_a_crash_at_any_point() {
     let away = (cluster.leader().await + 1) % 3;
     for point in RECEIVING {
         // The last exit may have undone or completed any step, so make sure that there is a newer snapshot to receive.
-        let seen = if cluster.nodes[away].running() { applied(&cluster, away).await } else { 0 };
+        let seen = if cluster.nodes[away].running() { cluster.applied(away).await } else { 0 };
         cluster.nodes[away].kill();
         workload.progress(80).await;
-        purge_beyond(&cluster, seen).await;
+        cluster.purge_beyond(seen).await;
         cluster.nodes[away].abort_at(point).await;
         cluster.nodes[away].start();
         ends_at(&mut cluster.nodes[away], point).await;

@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use cratekeeper_tests::{
-    Cargo, Cluster, Scratch, Upstream, amount, figure, locked_crates, wait_until, workspace,
+    Cargo, Cluster, Scratch, Upstream, amount, figure, locked_crates, mirrored_index_path,
+    mirroring_crates, wait_until, workspace,
 };
 use toml::Table;
 
-use super::{apply, cargo_with_mirror, file_path, mirroring};
+use super::cargo_with_mirror;
 
 /// With everything that they need, these are about 60 crates, and the same ones on every platform.
 const DEPENDENCIES: &str = r#"
@@ -24,7 +25,7 @@ url = "*"
 #[tokio::test(flavor = "multi_thread")]
 async fn a_project_builds_through_a_mirror_with_a_token() {
     let upstream = Upstream::start().await;
-    let setup = mirroring(1, &upstream).set("registry.read_access", "authenticated");
+    let setup = mirroring_crates(1, &upstream).set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
     the_command_line_shows_the_mirror(&cluster).await;
     let project = project(&cluster.scratch, &upstream).await;
@@ -52,7 +53,7 @@ async fn this_workspace_builds_through_three_nodes() {
     let (cached, locked) = (locked_crates().len(), locked_names(&root).len());
     assert_eq!(cached, locked, "cargo's cache lacks crates: run `cargo fetch --locked`");
     let upstream = Upstream::start().await;
-    let setup = mirroring(3, &upstream).balanced();
+    let setup = mirroring_crates(3, &upstream).balanced();
     let cluster = setup.start().await;
     // To build one of our own crates takes minutes.
     let built = ["serde_json", "cratekeeper-domain"][amount(0, 1)];
@@ -110,10 +111,10 @@ async fn fetch(cluster: &Cluster, project: &Path, state: &str) -> Cargo {
 
 /// Without rules, the mirror must return the index files of the upstream, byte by byte.
 async fn compare_files(cluster: &Cluster, upstream: &Upstream, project: &Path) {
-    apply(cluster, "rule = []", &[]).await;
+    cluster.apply_policy("rule = []", &[]).await;
     let client = cluster.admin();
     for name in locked_names(project) {
-        let file = client.get(&file_path(&name)).await.expect_ok(&name);
+        let file = client.get(&mirrored_index_path(&name)).await.expect_ok(&name);
         let is_same = file.text() == upstream.file(&name);
         assert!(is_same, "the mirror has changed the index file of {name}");
     }

@@ -1,16 +1,16 @@
 //! A version whose checksum the upstream changes: clients get the old tarball until an administrator accepts the new one.
 
 use cratekeeper_domain::Checksum;
-use cratekeeper_tests::{Package, Upstream};
+use cratekeeper_tests::{Package, Upstream, mirrored_crate_path, mirroring_crates};
 
-use super::{anomalies, checked_file, mirroring, tarball_path};
+use super::{anomalies, checked_file};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_checksum_changes_only_after_accept() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     let client = cluster.admin();
-    let (name, path) = ("changed-crate", tarball_path("changed-crate", "1.0.0"));
+    let (name, path) = ("changed-crate", mirrored_crate_path("changed-crate", "1.0.0"));
     let package = Package::new(name, "1.0.0");
     let old = upstream.add(&package);
     let file = upstream.file(name);
@@ -43,7 +43,7 @@ async fn a_checksum_changes_only_after_accept() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_replacement_names_the_command_that_accepts_it() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     let (client, name) = (cluster.admin(), "replaced-crate");
     let package = Package::new(name, "1.0.0");
     upstream.add(&package);
@@ -51,7 +51,7 @@ async fn a_refused_replacement_names_the_command_that_accepts_it() {
     upstream.add(&package.source("//! Published again.\n"));
     checked_file(&client, name).await;
 
-    let refused = client.get(&tarball_path(name, "1.0.0")).await;
+    let refused = client.get(&mirrored_crate_path(name, "1.0.0")).await;
     assert_eq!(refused.status, 502, "{}", refused.text());
     let mirrored = "crates-io/replaced-crate@1.0.0";
     let command = format!("cratekeeper upstream accept {mirrored}");

@@ -3,15 +3,14 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use cratekeeper_tests::{Cluster, Package, Setup, Upstream};
+use cratekeeper_tests::{
+    Cluster, Package, Setup, Upstream, mirrored_crate_path, mirrored_index_path, mirroring_crates,
+    path_text,
+};
 use reqwest::Method;
 use serde_json::Value;
 
-use super::{
-    apply, cargo_with_mirror, checked_file, file_path, locked_version, mirroring, offline_settings,
-    tarball_path,
-};
-use crate::backups::text;
+use super::{cargo_with_mirror, checked_file, locked_version, offline_settings};
 
 const NAME: &str = "bundled-crate";
 
@@ -27,7 +26,7 @@ struct Networks {
 impl Networks {
     async fn start() -> Networks {
         let [upstream, forbidden] = [Upstream::start().await, Upstream::start().await];
-        let open = mirroring(1, &upstream);
+        let open = mirroring_crates(1, &upstream);
         let closed = Setup::nodes(1).set("upstream.crates-io", offline_settings(&forbidden));
         Networks { upstream, open: open.start().await, closed: closed.start().await, forbidden }
     }
@@ -41,7 +40,7 @@ impl Networks {
     async fn store(&self, version: &str) {
         let client = self.open.admin();
         checked_file(&client, NAME).await;
-        let path = tarball_path(NAME, version);
+        let path = mirrored_crate_path(NAME, version);
         let stored = client.send(Method::HEAD, &path, None).await;
         stored.expect_ok(version);
     }
@@ -50,7 +49,7 @@ impl Networks {
     async fn export(&self, after: u64) -> (PathBuf, u64) {
         let bundle = self.open.scratch.path().join(format!("{after}.tar"));
         let number = after.to_string();
-        let options = ["--after", &number, "--to", text(&bundle)];
+        let options = ["--after", &number, "--to", path_text(&bundle)];
         let command = ["upstream", "export", "--output", "json"];
         let command = [&command[..], &options].concat();
         let exported = self.open.command(&command).await;
@@ -60,13 +59,13 @@ impl Networks {
     }
 
     async fn import(&self, bundle: &Path) -> String {
-        let command = ["upstream", "import", text(bundle)];
+        let command = ["upstream", "import", path_text(bundle)];
         self.closed.command(&command).await
     }
 
     async fn refused_import(&self, bundle: &Path) -> String {
         let before = self.closed.admin().sequence().await;
-        let command = ["upstream", "import", text(bundle)];
+        let command = ["upstream", "import", path_text(bundle)];
         let refused = self.closed.refused_command(&command).await;
         let after = self.closed.admin().sequence().await;
         assert_eq!(after, before, "a refused import has changed something");
@@ -79,7 +78,7 @@ async fn a_bundle_updates_a_closed_network() {
     let networks = Networks::start().await;
     let Networks { open, closed, .. } = &networks;
     let rule = r#"{ name = "no bad ones", deny = { crate = "bad-*" } }"#;
-    apply(open, &format!("rule = [{rule}]"), &[]).await;
+    open.apply_policy(&format!("rule = [{rule}]"), &[]).await;
     // The first bundle lists this version, but its tarball is not stored yet.
     networks.upstream.add(&Package::new(NAME, "1.1.0"));
     networks.mirror("1.0.0").await;
@@ -111,7 +110,7 @@ async fn one_import_reports_all_conflicts_of_names() {
     for name in [&names[..], &[copy]].concat() {
         let package = Package::new(name, "1.0.0");
         networks.upstream.add(&package);
-        let path = tarball_path(name, "1.0.0");
+        let path = mirrored_crate_path(name, "1.0.0");
         let stored = open.send(Method::HEAD, &path, None).await;
         stored.expect_ok(name);
         let package = if name == copy { package } else { package.source("//! Another one.\n") };
@@ -119,10 +118,10 @@ async fn one_import_reports_all_conflicts_of_names() {
     }
     networks.mirror("1.0.0").await;
     let (bundle, _) = networks.export(0).await;
-    let command = ["upstream", "import", text(&bundle)];
+    let command = ["upstream", "import", path_text(&bundle)];
     let refused = networks.closed.refused_command(&command).await;
     for name in [NAME, copy] {
-        let other = closed.get(&tarball_path(name, "1.0.0")).await;
+        let other = closed.get(&mirrored_crate_path(name, "1.0.0")).await;
         other.expect_ok("a crate without a conflict");
     }
 
@@ -132,7 +131,7 @@ async fn one_import_reports_all_conflicts_of_names() {
     networks.closed.command(&allow).await;
     networks.import(&bundle).await;
     for name in names {
-        let path = tarball_path(name, "1.0.0");
+        let path = mirrored_crate_path(name, "1.0.0");
         closed.get(&path).await.expect_ok(name);
     }
 }
@@ -145,7 +144,7 @@ async fn a_bundle_of_another_history_replaces_no_checksum() {
     let (bundle, _) = networks.export(0).await;
     networks.import(&bundle).await;
     let client = networks.closed.admin();
-    let kept = client.get(&file_path(NAME)).await.expect_ok(NAME).text();
+    let kept = client.get(&mirrored_index_path(NAME)).await.expect_ok(NAME).text();
 
     let other = Networks::start().await;
     let package = Package::new(NAME, "1.0.0").source("//! Published again.\n");
@@ -153,14 +152,14 @@ async fn a_bundle_of_another_history_replaces_no_checksum() {
     other.store("1.0.0").await;
     let (bundle, _) = other.export(0).await;
     networks.import(&bundle).await;
-    let file = client.get(&file_path(NAME)).await.expect_ok(NAME);
+    let file = client.get(&mirrored_index_path(NAME)).await.expect_ok(NAME);
     assert_eq!(file.text(), kept);
 
     let version = format!("crates-io/{NAME}@1.0.0");
     let accept = ["upstream", "accept", &version];
     networks.closed.command(&accept).await;
     networks.import(&bundle).await;
-    let path = tarball_path(NAME, "1.0.0");
+    let path = mirrored_crate_path(NAME, "1.0.0");
     let accepted = client.get(&path).await.expect_ok("the new tarball");
     assert_eq!(accepted.body, tarball);
 }
@@ -192,10 +191,10 @@ async fn an_incomplete_or_changed_bundle_is_refused() {
     networks.import(&first).await;
     networks.import(&second).await;
     let client = networks.closed.admin();
-    let newest = client.get(&file_path(NAME)).await.expect_ok(NAME);
+    let newest = client.get(&mirrored_index_path(NAME)).await.expect_ok(NAME);
     // An old bundle must not bring back an old state.
     networks.import(&first).await;
-    let file = client.get(&file_path(NAME)).await.expect_ok(NAME);
+    let file = client.get(&mirrored_index_path(NAME)).await.expect_ok(NAME);
     assert_eq!(file.text(), newest.text());
     assert!(file.text().contains("1.1.0"), "{}", file.text());
 }

@@ -4,10 +4,13 @@ use std::fs;
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
-use cratekeeper_tests::{Client, Cluster, Package, Reply, Upstream, wait_for, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, Package, Reply, Upstream, mirrored_crate_path, mirroring_crates, wait_for,
+    wait_until,
+};
 use reqwest::Method;
 
-use super::{anomalies, mirroring, tarball_path};
+use super::anomalies;
 
 /// A response starts before the mirror has received all of this.
 const LARGE_BYTES: usize = 20 << 20;
@@ -15,7 +18,7 @@ const LARGE_BYTES: usize = 20 << 20;
 #[tokio::test(flavor = "multi_thread")]
 async fn corrupt_upstream_bytes_are_never_cached() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     corrupt_tarballs_never_arrive(&cluster.admin(), &upstream).await;
     assert!(anomalies(&cluster, "corrupt").await > 0.0);
     a_copy_that_rots_is_replaced(&cluster, &upstream).await;
@@ -49,7 +52,7 @@ async fn a_copy_that_rots_is_replaced(cluster: &Cluster, upstream: &Upstream) {
     fs::write(&copy, "rotten").expect("the test's directory is writable");
 
     // For a moment, clients still get what the upstream has sent.
-    let path = tarball_path(name, "1.0.0");
+    let path = mirrored_crate_path(name, "1.0.0");
     wait_until("a download fails", async || {
         let sent = client.try_send(Method::GET, &path, None, &[]).await;
         !sent.is_ok_and(|answer| answer.status == 200)
@@ -59,7 +62,7 @@ async fn a_copy_that_rots_is_replaced(cluster: &Cluster, upstream: &Upstream) {
 }
 
 async fn is_refused(client: &Client, name: &str, bytes: usize) {
-    let path = tarball_path(name, "1.0.0");
+    let path = mirrored_crate_path(name, "1.0.0");
     match client.try_send(Method::GET, &path, None, &[]).await {
         Ok(answer) => {
             assert_eq!(answer.status, 502, "a corrupt tarball arrives completely");
@@ -78,7 +81,7 @@ async fn is_refused(client: &Client, name: &str, bytes: usize) {
 /// The upstream works again, so the next download does, too. A client that is very fast still gets the last failure.
 async fn arrives(client: &Client, name: &str, tarball: &Bytes) {
     let what = format!("{name} can be downloaded");
-    let path = tarball_path(name, "1.0.0");
+    let path = mirrored_crate_path(name, "1.0.0");
     let downloaded = wait_for(&what, async || {
         let sent = client.try_send(Method::GET, &path, None, &[]).await;
         sent.ok().filter(|answer| answer.status == 200)

@@ -4,12 +4,10 @@ use bytes::Bytes;
 use cratekeeper_tests::lab::SmallDisk;
 use cratekeeper_tests::{
     Cluster, ImageContent, ImageUpstream, Outcome, Package, PypiUpstream, PythonFile, Reply,
-    S3Server, Scratch, Setup, Upstream, Wheel, wait_until,
+    S3Server, Scratch, Setup, Upstream, Wheel, mirrored_crate_path, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
-
-use super::tarball_path;
 
 const MIB: usize = 1 << 20;
 const RESERVE_MIB: u64 = 16;
@@ -142,7 +140,7 @@ impl SmallRegistry {
         fastrand::Rng::with_seed(1).fill(&mut noise);
         let tarball = self.crates.add(&Package::new("large", "1.0.0").file("noise", &noise));
 
-        let (admin, path) = (self.cluster.admin(), tarball_path("large", "1.0.0"));
+        let (admin, path) = (self.cluster.admin(), mirrored_crate_path("large", "1.0.0"));
         assert!(admin.get(&path).await.expect_ok(&path).body == tarball);
         assert_eq!(admin.send(Method::HEAD, &path, None).await.status, 507);
     }

@@ -1,15 +1,17 @@
 //! Index files in the style of other registries, and answers that are no index files.
 
-use cratekeeper_tests::{Client, Package, Reply, Upstream, gzip, wait_until};
+use cratekeeper_tests::{
+    Client, Package, Reply, Upstream, gzip, mirrored_index_path, mirroring_crates, wait_until,
+};
 
-use super::{file_path, get_again, mirroring};
+use super::get_again;
 
 const CHECKSUM: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn index_lines_keep_the_upstream_bytes() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     let file = [
         r#"{ "name" : "Odd-Lines", "vers" : "1.0.0", "cksum" : "CHECKSUM", "yanked" : false } "#,
         r#"{"name":"Odd-Lines","vers":"0.9.0","deps":[],"cksum":"CHECKSUM","yanked":true}"#,
@@ -18,7 +20,7 @@ async fn index_lines_keep_the_upstream_bytes() {
     ];
     let file = file.join("\n").replace("CHECKSUM", CHECKSUM);
     upstream.write_file("odd-lines", &file);
-    let mirrored = cluster.admin().get(&file_path("odd-lines")).await;
+    let mirrored = cluster.admin().get(&mirrored_index_path("odd-lines")).await;
     assert_eq!(mirrored.text(), file);
 }
 
@@ -40,17 +42,17 @@ fn invalid_reply(kind: &str, name: &str) -> Reply {
 #[tokio::test(flavor = "multi_thread")]
 async fn invalid_upstream_answers_never_change_the_index() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     let client = cluster.admin();
     for kind in INVALID {
         let name = format!("recorded-{kind}");
         upstream.add(&Package::new(&name, "1.0.0"));
-        client.get(&file_path(&name)).await.expect_ok(&name);
+        client.get(&mirrored_index_path(&name)).await.expect_ok(&name);
     }
     for kind in INVALID {
         let name = format!("unknown-{kind}");
         upstream.reply_with_file(&name, invalid_reply(kind, &name));
-        let answer = client.get(&file_path(&name)).await;
+        let answer = client.get(&mirrored_index_path(&name)).await;
         assert_eq!(answer.status, 502, "{name}: {}", answer.text());
         assert_eq!(answer.header("x-cache"), Some("upstream-unusable"));
         let expected =
@@ -66,7 +68,7 @@ async fn invalid_upstream_answers_never_change_the_index() {
 
 /// The mirror asks for the file again, and keeps the old one.
 async fn stays(client: &Client, upstream: &Upstream, name: &str) {
-    let known = client.get(&file_path(name)).await.expect_ok(name);
+    let known = client.get(&mirrored_index_path(name)).await.expect_ok(name);
     let requests = upstream.file_requests(name);
     let what = format!("the upstream is asked for {name}");
     wait_until(&what, async || {
@@ -75,6 +77,6 @@ async fn stays(client: &Client, upstream: &Upstream, name: &str) {
         upstream.file_requests(name) > requests
     })
     .await;
-    let file = client.get(&file_path(name)).await.expect_ok(name);
+    let file = client.get(&mirrored_index_path(name)).await.expect_ok(name);
     assert_eq!(file.text(), known.text());
 }

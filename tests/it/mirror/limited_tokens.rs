@@ -1,15 +1,15 @@
 //! A token that can only read some packages gets nothing from a mirror, unless it is for all crates.
 
-use cratekeeper_tests::{Package, Upstream, Visitor};
+use cratekeeper_tests::{
+    Package, Upstream, Visitor, mirrored_crate_path, mirrored_index_path, mirroring_crates,
+};
 use serde_json::json;
-
-use super::{file_path, mirroring, tarball_path};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_token_for_some_packages_cannot_use_mirrors() {
     let upstream = Upstream::start().await;
     upstream.add(&Package::new("bellows", "1.0.0"));
-    let setup = mirroring(1, &upstream).set("registry.read_access", "authenticated");
+    let setup = mirroring_crates(1, &upstream).set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
     let admin = cluster.admin();
     // The first token also makes the node remember these answers.
@@ -19,8 +19,8 @@ async fn a_token_for_some_packages_cannot_use_mirrors() {
         let client = admin.with_token(&secret);
         for path in [
             "/upstream/crates-io/index/config.json".to_owned(),
-            file_path("bellows"),
-            tarball_path("bellows", "1.0.0"),
+            mirrored_index_path("bellows"),
+            mirrored_crate_path("bellows", "1.0.0"),
         ] {
             let answer = client.get(&path).await;
             assert_eq!(answer.status, status, "{pattern}: {path}");

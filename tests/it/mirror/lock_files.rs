@@ -2,19 +2,21 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, Package, Upstream, wait_until};
+use cratekeeper_tests::{
+    Client, Package, Upstream, ago, mirrored_index_path, mirroring_crates, wait_until,
+};
 
-use super::{ago, cargo_with_mirror, file_path, locked_project, mirroring};
+use super::{cargo_with_mirror, locked_project};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lock_file_newer_than_the_cache_builds() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(2, &upstream).start().await;
+    let cluster = mirroring_crates(2, &upstream).start().await;
     let first_node = cluster.admin_at(0);
     let names = ["for-a-warm-home", "for-a-cold-home", "for-another-node"];
     for name in names {
         upstream.add(&Package::new(name, "1.0.0"));
-        first_node.get(&file_path(name)).await.expect_ok(name);
+        first_node.get(&mirrored_index_path(name)).await.expect_ok(name);
     }
     let cargo = |who: &str, node: usize| {
         let url = cluster.nodes[node].url();
@@ -44,7 +46,7 @@ async fn a_lock_file_newer_than_the_cache_builds() {
 async fn wait_for_old_check(client: &Client, name: &str) {
     let what = format!("the check of {name} is two seconds old");
     wait_until(&what, async || {
-        let file = client.get(&file_path(name)).await.expect_ok(name);
+        let file = client.get(&mirrored_index_path(name)).await.expect_ok(name);
         let age = file.header("age").and_then(|age| age.parse::<u64>().ok());
         age >= Some(2)
     })

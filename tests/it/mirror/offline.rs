@@ -3,13 +3,12 @@
 use std::fs;
 
 use cratekeeper_domain::Checksum;
-use cratekeeper_tests::{Package, Upstream};
+use cratekeeper_tests::{
+    Package, Upstream, mirrored_crate_path, mirrored_index_path, mirroring_crates,
+};
 use reqwest::Method;
 
-use super::{
-    cargo_with_mirror, file_path, locked_project, locked_version, mirroring, offline_settings,
-    tarball_path,
-};
+use super::{cargo_with_mirror, locked_project, locked_version, offline_settings};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn offline_mode_selects_stored_versions() {
@@ -18,9 +17,9 @@ async fn offline_mode_selects_stored_versions() {
     let [stored, newer] = ["1.0.0", "1.1.0"].map(|version| Package::new(name, version));
     upstream.add(&stored);
     upstream.add(&newer);
-    let mut cluster = mirroring(1, &upstream).start().await;
+    let mut cluster = mirroring_crates(1, &upstream).start().await;
     let client = cluster.admin();
-    let path = tarball_path(name, "1.0.0");
+    let path = mirrored_crate_path(name, "1.0.0");
     let answer = client.send(Method::HEAD, &path, None).await;
     answer.expect_ok("a stored tarball");
 
@@ -39,7 +38,7 @@ async fn offline_mode_selects_stored_versions() {
     let tarball = cluster.stored_tarball(&checksum).expect("a tarball");
     let elsewhere = tarball.with_extension("elsewhere");
     fs::rename(&tarball, &elsewhere).expect("the store is writable");
-    let path = format!("/at/2021-12-31{}", file_path(name));
+    let path = format!("/at/2021-12-31{}", mirrored_index_path(name));
     let past = client.get(&path).await.expect_ok("a past index file").text();
     fs::rename(&elsewhere, &tarball).expect("the store is writable");
     let yanked: Vec<bool> = past.lines().map(|line| line.contains("\"yanked\":true")).collect();
@@ -49,12 +48,12 @@ async fn offline_mode_selects_stored_versions() {
     let locked = locked_project(&cargo, &newer);
     let refused = cargo.refused(&locked, &["fetch", "--locked"]).await;
     refused.says(&["got 403", reason]);
-    let missing = client.get(&file_path("never-mirrored")).await;
+    let missing = client.get(&mirrored_index_path("never-mirrored")).await;
     assert_eq!(missing.status, 404, "{}", missing.text());
     assert!(missing.detail().contains(reason), "{}", missing.text());
     let published = client.publish(&Package::new("own-crate", "1.0.0")).await;
     published.expect_ok("a private crate");
-    let private = client.get(&file_path("own-crate")).await;
+    let private = client.get(&mirrored_index_path("own-crate")).await;
     let reason = "own-crate is private here";
     assert!(private.detail().contains(reason), "{}", private.text());
     let mirrors = cluster.command(&["upstream", "list"]).await;

@@ -1,13 +1,13 @@
 //! Prefetching: the mirror stores what lock files need before anyone builds with them.
 
-use cratekeeper_tests::{Package, Reply, Upstream};
+use cratekeeper_tests::{Package, Reply, Upstream, mirroring_crates};
 
-use super::{cargo_with_mirror, locked_project, mirroring};
+use super::{cargo_with_mirror, locked_project};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_interrupted_prefetch_can_run_again() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     let cargo = cargo_with_mirror(&cluster, "developer", &cluster.public_url);
     let mut command = vec!["upstream".to_owned(), "prefetch".to_owned()];
     for name in ["first-crate", "second-crate", "late-crate"] {

@@ -3,11 +3,14 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::Checksum;
-use cratekeeper_tests::{Answer, Client, Cluster, Package, Reply, Upstream, Visitor, wait_until};
+use cratekeeper_tests::{
+    Answer, Client, Cluster, Package, Reply, Upstream, Visitor, mirrored_crate_path,
+    mirrored_index_path, mirroring_crates, wait_until,
+};
 use reqwest::Method;
 use tokio::sync::Notify;
 
-use super::{apply, cargo_with_mirror, file_path, mirroring, tarball_path};
+use super::cargo_with_mirror;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn private_names_are_never_sent_upstream() {
@@ -15,13 +18,13 @@ async fn private_names_are_never_sent_upstream() {
     for name in ["acme-core", "our-tools"] {
         upstream.add(&Package::new(name, "9.0.0"));
     }
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     let client = cluster.admin();
-    apply(&cluster, "private_names = [\"acme-*\"]\nrule = []", &[]).await;
+    cluster.apply_policy("private_names = [\"acme-*\"]\nrule = []", &[]).await;
     let published = client.publish(&Package::new("our_tools", "1.0.0")).await;
     published.expect_ok("a private crate");
     for name in ["acme-core", "acme_core", "our-tools", "our_tools"] {
-        for path in [file_path(name), tarball_path(name, "9.0.0")] {
+        for path in [mirrored_index_path(name), mirrored_crate_path(name, "9.0.0")] {
             let refused = client.get(&path).await;
             assert_eq!(refused.status, 403, "{path}: {}", refused.text());
             let reason = format!("{name} is private here. Add registry = \"");
@@ -68,7 +71,7 @@ async fn a_crate_that_is_published_during_the_question_stays_private(
         published.expect_ok("a private crate");
         answered.notify_one();
     };
-    let path = file_path(name);
+    let path = mirrored_index_path(name);
     let (refused, ()) = tokio::join!(client.get(&path), publishing);
     upstream.recover();
     for refused in [refused, client.get(&path).await] {
@@ -91,7 +94,7 @@ async fn an_exception_for_all_names_releases_only_copies(cluster: &Cluster, upst
     assert!(warnings.contains(reason), "{warnings}");
     let forked = client.publish(&Package::new("forked-crate", "1.0.1")).await;
     forked.expect_ok("a fork");
-    let status = async |name: &str| client.get(&file_path(name)).await.status;
+    let status = async |name: &str| client.get(&mirrored_index_path(name)).await.status;
     assert_eq!([status(&copy.name).await, status(&fork.name).await], [403; 2]);
     assert_eq!(upstream.file_requests(&copy.name), 0);
     let explain = ["policy", "explain", "crates-io/copied-crate@1.0.0"];
@@ -121,19 +124,19 @@ async fn an_exception_for_all_names_releases_only_copies(cluster: &Cluster, upst
 async fn a_new_private_crate_takes_no_crate_away_from_clients() {
     let (upstream, name) = (Upstream::start().await, "known-crate");
     upstream.add(&Package::new(name, "1.0.0"));
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     let client = cluster.admin();
-    client.get(&file_path(name)).await.expect_ok(name);
+    client.get(&mirrored_index_path(name)).await.expect_ok(name);
     let requests = upstream.requests().len();
     let published = client.publish(&Package::new("known_crate", "1.0.0")).await;
     let warnings = published.expect_ok("a private crate").json()["warnings"]["other"].to_string();
     let expected = "known-crate is also used here from crates-io.";
     assert!(warnings.contains(expected), "{warnings}");
     assert_eq!(upstream.requests().len(), requests);
-    let path = tarball_path(name, "1.0.0");
+    let path = mirrored_crate_path(name, "1.0.0");
     client.get(&path).await.expect_ok("the upstream's crate");
 
-    apply(&cluster, "private_names = [\"known-crate\"]\nrule = []", &[]).await;
+    cluster.apply_policy("private_names = [\"known-crate\"]\nrule = []", &[]).await;
     let explain = ["policy", "explain", "crates-io/known-crate@1.0.0"];
     let explained = cluster.command(&explain).await;
     let reason = "the rule \"private_names\" refuses it";
@@ -143,7 +146,7 @@ async fn a_new_private_crate_takes_no_crate_away_from_clients() {
 #[tokio::test(flavor = "multi_thread")]
 async fn hidden_crates_look_like_missing_ones_of_the_upstream() {
     let upstream = Upstream::start().await;
-    let setup = mirroring(1, &upstream).set("registry.read_access", "authenticated");
+    let setup = mirroring_crates(1, &upstream).set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
     let admin = cluster.admin();
     let secret = Package::new("secret-key", "1.0.0")
@@ -159,7 +162,7 @@ async fn hidden_crates_look_like_missing_ones_of_the_upstream() {
 
     let bob = admin.publisher("bob").await;
     let are_alike = async |hidden: &str, free: &str, status: u16| {
-        let paths = |name: &str| [file_path(name), tarball_path(name, "1.0.0")];
+        let paths = |name: &str| [mirrored_index_path(name), mirrored_crate_path(name, "1.0.0")];
         for (hidden, free) in paths(hidden).iter().zip(&paths(free)) {
             let [hidden, free] = [bob.get(hidden).await, bob.get(free).await];
             let seen = |answer: &Answer| {
@@ -173,7 +176,7 @@ async fn hidden_crates_look_like_missing_ones_of_the_upstream() {
         }
     };
     are_alike("secret-key", "vacant-key", 404).await;
-    let private = admin.get(&file_path("secret-key")).await;
+    let private = admin.get(&mirrored_index_path("secret-key")).await;
     assert_eq!(private.status, 403, "{}", private.text());
     upstream.reply("/", Reply::status(500));
     are_alike("secret-plan", "vacant-plan", 503).await;
@@ -204,7 +207,7 @@ async fn public_pages_do_not_lead_to_private_copies(
         .package_lines("readme = \"README.md\"")
         .file("README.md", b"[more](MORE.md)");
     upstream.add(&copy);
-    let path = tarball_path("secret-copy", "1.0.0");
+    let path = mirrored_crate_path("secret-copy", "1.0.0");
     let stored = bob.send(Method::HEAD, &path, None).await;
     stored.expect_ok("the public crate");
     let admin = cluster.admin();
@@ -236,10 +239,10 @@ async fn no_index_opens_private_tarballs(bob: &Client, upstream: &Upstream, secr
         upstream.write_file(name, &file);
         upstream.reply(&format!("/crates/{name}/"), Reply::status(404));
         // The exception also applies to people who cannot see the private crate.
-        let path = file_path(name);
+        let path = mirrored_index_path(name);
         wait_until("the index has the crate", async || bob.get(&path).await.status == 200).await;
         for method in [Method::HEAD, Method::GET] {
-            let path = tarball_path(name, "1.0.0");
+            let path = mirrored_crate_path(name, "1.0.0");
             let refused = bob.send(method.clone(), &path, None).await;
             assert_eq!(refused.status, 404, "{method} {path}: {}", refused.text());
         }

@@ -1,12 +1,14 @@
 //! Problems of own crates: what the registry knows about mirrored crates also concerns the crates that need them.
 
 use bytes::Bytes;
-use cratekeeper_tests::{Client, Cluster, Package, Upstream, Visitor, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, Package, Upstream, Visitor, mirrored_crate_path, mirrored_index_path,
+    mirroring_crates, wait_until,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::rules::{advise, advisories_are_recorded};
-use super::{file_path, mirroring, set_rules, tarball_path};
 
 /// A crate that needs this public one.
 fn needing(name: &str, needed: &str, requirement: &str) -> Package {
@@ -20,15 +22,15 @@ async fn start(upstream: &Upstream) -> Cluster {
         upstream.add(&Package::new("engine", version));
     }
     upstream.add(&Package::new("mit-part", "1.0.0"));
-    let setup = mirroring(1, upstream).set("registry.read_access", "authenticated");
+    let setup = mirroring_crates(1, upstream).set("registry.read_access", "authenticated");
     let starting = setup.start_with(|cluster| {
         advise(cluster, "engine", "patched = [\">=0.4.2\"]");
     });
     let cluster = starting.await;
     let admin = cluster.admin();
     advisories_are_recorded(&admin).await;
-    admin.get(&file_path("engine")).await.expect_ok("engine");
-    let download = admin.get(&tarball_path("mit-part", "1.0.0")).await;
+    admin.get(&mirrored_index_path("engine")).await.expect_ok("engine");
+    let download = admin.get(&mirrored_crate_path("mit-part", "1.0.0")).await;
     download.expect_ok("a license");
     let limit = Some(Bytes::from_static(br#"{"readers":[]}"#));
     let limited = admin.send(Method::PUT, "/api/v1/limits/secret-*", limit);
@@ -88,7 +90,7 @@ async fn advisories_yanks_and_rules_concern_own_crates() {
     unyanked.expect_ok("another chance");
     let accepted = json!({ "name": "accepted", "allow": { "upstream": "crates-io", "crate": "engine" }, "overrides": ["TEST-engine"] });
     let licenses = json!({ "name": "licenses", "deny": { "license_outside": ["Apache-2.0"], "crate": "mit-*" } });
-    set_rules(&admin, json!([accepted, licenses])).await;
+    admin.set_rules(json!([accepted, licenses])).await;
     // The license is recorded a moment after the download.
     wait_until("the license counts", async || listed(&admin).await == ["toy: license"]).await;
     assert_eq!(upstream.requests().len(), requests, "a list asks the upstream");

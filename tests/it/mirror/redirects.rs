@@ -2,9 +2,7 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Package, Reply, Setup, Upstream};
-
-use super::tarball_path;
+use cratekeeper_tests::{Package, Reply, Setup, Upstream, mirrored_crate_path};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn redirects_reach_only_named_hosts_and_no_token() {
@@ -28,7 +26,7 @@ async fn redirects_reach_only_named_hosts_and_no_token() {
     named.add(&package);
     let path = "/crates/moved-crate/1.0.0/download";
     upstream.reply(path, Reply::redirect(&format!("{}{path}", named.url())));
-    let moved = client.get(&tarball_path("moved-crate", "1.0.0")).await;
+    let moved = client.get(&mirrored_crate_path("moved-crate", "1.0.0")).await;
     assert_eq!(moved.expect_ok("a redirect to a named host").body, tarball);
 
     // The second URL only looks like one of the upstream, because it has the upstream's address as the user name and password.
@@ -36,7 +34,7 @@ async fn redirects_reach_only_named_hosts_and_no_token() {
     for (name, url) in [("lured-crate", other.url()), ("disguised-crate", disguised)] {
         upstream.add(&Package::new(name, "1.0.0"));
         upstream.reply(&format!("/crates/{name}/"), Reply::redirect(&url));
-        let refused = client.get(&tarball_path(name, "1.0.0")).await;
+        let refused = client.get(&mirrored_crate_path(name, "1.0.0")).await;
         assert_eq!(refused.status, 502, "{url}: {}", refused.text());
         assert_eq!(refused.header("x-cache"), Some("upstream-unusable"));
     }

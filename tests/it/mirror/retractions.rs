@@ -1,40 +1,32 @@
 //! Versions that an upstream takes back. That counts only if it lasts, because some answers are old.
 
-use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Client, Cluster, Package, Reply, Upstream, figure};
+use cratekeeper_tests::lab::MINUTE;
+use cratekeeper_tests::{
+    Client, Cluster, Package, Reply, Upstream, mirrored_crate_path, mirroring_crates,
+};
 use futures::future::join_all;
 
-use super::{anomalies, cargo_with_mirror, checked_file, locked_project, mirroring, tarball_path};
+use super::{anomalies, cargo_with_mirror, checked_file, locked_project};
 
-const MINUTE: i64 = 60;
 const NAME: &str = "removed-crate";
 /// A working upstream removes at most 20 crates in an hour.
 const FLOOD: usize = 25;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_a_lasting_removal_counts() {
-    let name = "removals";
     let upstream = Upstream::start().await;
-    let mut clock = None;
-    let starting = mirroring(1, &upstream).start_with(|cluster| {
-        clock = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
-    });
-    let cluster = starting.await;
-    let Some(clock) = clock else {
-        let why = "skipped: libfaketime is not installed: run scripts/setup";
-        return figure(name, why);
-    };
+    let cluster = mirroring_crates(1, &upstream).with_clocks().start().await;
     let client = cluster.admin();
     let (complete, reduced) = one_answer_removes_nothing(&client, &upstream).await;
 
     // Another server of the upstream still has the complete file, so the time begins again.
-    clock.jump(10 * MINUTE);
+    cluster.jump(10 * MINUTE);
     upstream.write_file(NAME, &complete);
     assert_eq!(checked_file(&client, NAME).await, complete);
-    clock.jump(20 * MINUTE);
+    cluster.jump(20 * MINUTE);
     upstream.write_file(NAME, &reduced);
     assert_eq!(checked_file(&client, NAME).await, complete);
-    clock.jump(36 * MINUTE);
+    cluster.jump(36 * MINUTE);
     let line = complete.lines().last().expect("a line");
     let removed = line.replace("false", "true");
     let expected = format!("{reduced}{removed}\n");
@@ -46,7 +38,7 @@ async fn only_a_lasting_removal_counts() {
     upstream.write_file(NAME, &reduced);
 
     cargo_explains_the_removal(&cluster).await;
-    a_flood_of_removals_is_ignored(&cluster, &upstream, &clock).await;
+    a_flood_of_removals_is_ignored(&cluster, &upstream).await;
 }
 
 /// The upstream loses a version and the yank of another one. Returns its index file before and after.
@@ -67,7 +59,7 @@ pub(crate) async fn one_answer_removes_nothing(
 }
 
 async fn cargo_explains_the_removal(cluster: &Cluster) {
-    let refused = cluster.admin().get(&tarball_path(NAME, "1.1.0")).await;
+    let refused = cluster.admin().get(&mirrored_crate_path(NAME, "1.1.0")).await;
     assert_eq!(refused.status, 403);
     assert_eq!(refused.header("x-cache"), Some("denied"));
     let message = r#"cannot download removed-crate 1.1.0: rule "removed" refuses it. Run cargo update -p removed-crate. To allow it, run cratekeeper policy allow crates-io/removed-crate@1.1.0 --rule removed --reason TICKET"#;
@@ -94,7 +86,7 @@ async fn cargo_explains_the_removal(cluster: &Cluster) {
     cargo.ok(&project, &fetch).await;
 }
 
-async fn a_flood_of_removals_is_ignored(cluster: &Cluster, upstream: &Upstream, clock: &FakeClock) {
+async fn a_flood_of_removals_is_ignored(cluster: &Cluster, upstream: &Upstream) {
     let client = cluster.admin();
     let names: Vec<String> = (0..FLOOD).map(|number| format!("flood-{number}")).collect();
     for name in &names {
@@ -106,7 +98,7 @@ async fn a_flood_of_removals_is_ignored(cluster: &Cluster, upstream: &Upstream, 
         upstream.reply_with_file(name, Reply::status(404));
     }
     assert_eq!(files().await, before);
-    clock.jump(60 * MINUTE);
+    cluster.jump(60 * MINUTE);
     assert_eq!(files().await, before);
     assert!(anomalies(cluster, "ignored").await > 0.0);
     assert_eq!(anomalies(cluster, "removed").await, 1.0);

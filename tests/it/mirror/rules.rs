@@ -3,16 +3,14 @@
 use std::fs;
 use std::time::Duration;
 
-use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Client, Cluster, Package, Upstream, figure, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, Package, Upstream, ago, mirrored_crate_path, mirroring_crates, wait_until,
+};
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::{
-    ago, apply, cargo_with_mirror, checked_file, locked_project, locked_version, mirroring,
-    tarball_path,
-};
+use super::{cargo_with_mirror, checked_file, locked_project, locked_version};
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
 const FETCH_LOCKED: [&str; 2] = ["fetch", "--locked"];
@@ -60,30 +58,24 @@ async fn cargo_obeys_every_rule() {
             };
         }
     }
-    let mut clock = None;
-    let starting = mirroring(1, &upstream).start_with(|cluster| {
+    let starting = mirroring_crates(1, &upstream).with_clocks().start_with(|cluster| {
         for effect in EFFECTS {
             let versions = "patched = []\nunaffected = [\"<1.1\"]";
             advise(cluster, &format!("{effect}-advisory"), versions);
         }
-        clock = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
     });
     let cluster = starting.await;
-    let Some(clock) = clock else {
-        let why = "skipped: libfaketime is not installed: run scripts/setup";
-        return figure("every_rule", why);
-    };
     let client = cluster.admin();
     // HEAD stores the tarballs, so the rules below are about stored ones, too.
-    let paths = names().into_iter().map(|name| tarball_path(&name, "1.1.0"));
+    let paths = names().into_iter().map(|name| mirrored_crate_path(&name, "1.1.0"));
     let paths: Vec<String> = paths.collect();
     let storing = paths.iter().map(|path| client.send(Method::HEAD, path, None));
     for stored in join_all(storing).await {
         stored.expect_ok("a stored tarball");
     }
-    remove_versions(&client, &upstream, &clock).await;
+    remove_versions(&client, &upstream, &cluster).await;
     advisories_are_recorded(&client).await;
-    apply(&cluster, &policy(), &[]).await;
+    cluster.apply_policy(&policy(), &[]).await;
 
     new_builds_avoid_hidden_and_denied_versions(&cluster).await;
     locked_versions_build_unless_they_are_denied(&cluster, &upstream).await;
@@ -91,7 +83,7 @@ async fn cargo_obeys_every_rule() {
 }
 
 /// The upstream removes two versions of some crates for longer than 15 minutes.
-async fn remove_versions(client: &Client, upstream: &Upstream, clock: &FakeClock) {
+async fn remove_versions(client: &Client, upstream: &Upstream, cluster: &Cluster) {
     let names = EFFECTS.map(|effect| format!("{effect}-removed"));
     for name in &names {
         let file = upstream.file(name);
@@ -99,7 +91,7 @@ async fn remove_versions(client: &Client, upstream: &Upstream, clock: &FakeClock
         upstream.write_file(name, &format!("{first}\n"));
     }
     for minutes in [0, 16] {
-        clock.jump(minutes * 60);
+        cluster.jump(minutes * 60);
         join_all(names.iter().map(|name| checked_file(client, name))).await;
     }
 }
@@ -133,7 +125,7 @@ async fn locked_versions_build_unless_they_are_denied(cluster: &Cluster, upstrea
         let page = format!("/upstream/crates-io/{name}?version=1.1.0\"}}");
         refused.says(&["got 403", &rule, &advice, "Ask alice. See ", &page]);
         // This one is not stored.
-        let refused = client.get(&tarball_path(&name, "1.2.0")).await;
+        let refused = client.get(&mirrored_crate_path(&name, "1.2.0")).await;
         assert_eq!(refused.status, 403, "{name}: {}", refused.text());
     }
     assert_eq!(upstream.tarball_requests(), requests);
@@ -151,7 +143,7 @@ async fn an_exception_outlives_the_next_policy(cluster: &Cluster) {
     let explained = cluster.command(&["policy", "explain", version]).await;
     let expected = "the rule \"deny-version\" refuses it";
     assert!(explained.contains(expected), "{explained}");
-    let path = tarball_path("deny-version", "1.1.0");
+    let path = mirrored_crate_path("deny-version", "1.1.0");
     let refusal = cluster.admin().get(&path).await.detail();
     let (_, rest) = refusal.split_once("run cratekeeper ").expect("advice");
     let (advice, _) = rest.split_once(". Ask alice.").expect("a contact");
@@ -160,11 +152,11 @@ async fn an_exception_outlives_the_next_policy(cluster: &Cluster) {
     cluster.command(&[&allow[..], &["--for", "30d"]].concat()).await;
     let client = cluster.admin();
     client.get(&path).await.expect_ok("the exception");
-    let other = client.get(&tarball_path("deny-version", "1.2.0")).await;
+    let other = client.get(&mirrored_crate_path("deny-version", "1.2.0")).await;
     assert_eq!(other.status, 403, "{}", other.text());
 
-    let tried = apply(cluster, "rule = []", &["--dry-run"]).await;
-    let differences = apply(cluster, "rule = []", &[]).await;
+    let tried = cluster.apply_policy("rule = []", &["--dry-run"]).await;
+    let differences = cluster.apply_policy("rule = []", &[]).await;
     assert_eq!(differences, tried, "a dry run differs, or has changed something");
     assert!(tried.contains("removed rule: hide-young"), "{tried}");
     let shown = cluster.command(&["policy", "show"]).await;
@@ -190,7 +182,7 @@ async fn a_security_fix_is_available_at_once() {
         }
     }
     upstream.write_file(name, &with_part(&upstream.file(name), part));
-    let starting = mirroring(1, &upstream).start_with(|cluster| {
+    let starting = mirroring_crates(1, &upstream).start_with(|cluster| {
         advise(cluster, name, "patched = [\">=1.0.1\"]");
     });
     // The first request waits for the advisories.

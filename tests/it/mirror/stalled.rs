@@ -4,13 +4,10 @@ use std::time::Duration;
 
 use cratekeeper_tests::{
     ClientNetwork, Cluster, FileServer, ImageUpstream, Package, Reply, Setup, Upstream,
-    UpstreamFault, digest_of, raw_exchange,
+    UpstreamFault, digest_of, mirrored_crate_path, mirrored_index_path, raw_exchange,
+    serving_all_formats, small_image,
 };
 use futures::future::join_all;
-
-use super::{file_path, tarball_path};
-use crate::images::small_image;
-use crate::packages::all_formats::serving_all_formats;
 
 const DELAY: Duration = Duration::from_secs(5);
 
@@ -46,8 +43,8 @@ async fn no_format_stays_silent_while_its_upstream_stalls() {
     let cluster = setup.start().await;
 
     let paths = [
-        &file_path("pad"),
-        &tarball_path("pad", "1.0.0"),
+        &mirrored_index_path("pad"),
+        &mirrored_crate_path("pad", "1.0.0"),
         "/npm/@kit%2fpad",
         "/npm/pad/-/pad-1.0.0.tgz",
         "/pypi/simple/pad/",

@@ -1,9 +1,9 @@
 //! The limit for all tarballs that a mirror stores.
 
-use cratekeeper_tests::{Package, Setup, Upstream};
+use cratekeeper_tests::{Package, Setup, Upstream, mirrored_crate_path};
 use reqwest::Method;
 
-use super::{cargo_with_mirror, locked_project, tarball_path};
+use super::{cargo_with_mirror, locked_project};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_mirror_delivers_tarballs_without_storing_them() {
@@ -17,14 +17,14 @@ async fn a_full_mirror_delivers_tarballs_without_storing_them() {
     let cluster = setup.start().await;
     let client = cluster.admin();
 
-    let path = tarball_path("first-crate", "1.0.0");
+    let path = mirrored_crate_path("first-crate", "1.0.0");
     let answer = client.send(Method::HEAD, &path, None).await;
     answer.expect_ok("a stored tarball");
     let metric = "cratekeeper_upstream_stored_bytes{upstream=\"crates-io\"}";
     let bytes = cluster.nodes[0].metric(metric).await;
     assert_eq!(bytes, Some(stored.len() as f64));
 
-    let path = tarball_path("second-crate", "1.0.0");
+    let path = mirrored_crate_path("second-crate", "1.0.0");
     let answer = client.get(&path).await.expect_ok("another tarball");
     assert!(answer.body == passed_on, "it arrives with other bytes");
     let cargo = cargo_with_mirror(&cluster, "developer", &cluster.public_url);

@@ -2,18 +2,20 @@
 
 use std::path::Path;
 
-use cratekeeper_tests::{Cluster, Package, Reply, Upstream};
+use cratekeeper_tests::{
+    Cluster, Package, Reply, Upstream, mirrored_crate_path, mirrored_index_path, mirroring_crates,
+};
 use futures::future::join_all;
 
 use super::builds::{build_cold_and_warm, project};
-use super::{cargo_with_mirror, file_path, mirroring, tarball_path};
+use super::cargo_with_mirror;
 
 const CLIENTS: usize = 50;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn recorded_crates_build_without_upstream_and_majority() {
     let upstream = Upstream::start().await;
-    let setup = mirroring(3, &upstream).spares(1).balanced().faulty();
+    let setup = mirroring_crates(3, &upstream).spares(1).balanced().faulty();
     let mut cluster = setup.start().await;
     fifty_cold_clients_cause_one_request_per_node(&cluster, &upstream).await;
     a_node_that_lags_sends_no_private_name(&cluster, &upstream).await;
@@ -26,7 +28,9 @@ async fn recorded_crates_build_without_upstream_and_majority() {
 async fn fifty_cold_clients_cause_one_request_per_node(cluster: &Cluster, upstream: &Upstream) {
     upstream.add(&Package::new("popular-crate", "1.0.0"));
     let client = cluster.admin();
-    for path in [file_path("popular-crate"), tarball_path("popular-crate", "1.0.0")] {
+    for path in
+        [mirrored_index_path("popular-crate"), mirrored_crate_path("popular-crate", "1.0.0")]
+    {
         let answers = join_all((0..CLIENTS).map(|_| client.get(&path))).await;
         for answer in answers {
             answer.expect_ok(&path);
@@ -48,7 +52,7 @@ async fn a_node_that_lags_sends_no_private_name(cluster: &Cluster, upstream: &Up
     let own = Package::new(name, "1.0.0");
     let published = cluster.admin_at(leader).publish(&own).await;
     published.expect_ok("a private crate");
-    let refused = cluster.admin_at(lagging).get(&file_path(name)).await;
+    let refused = cluster.admin_at(lagging).get(&mirrored_index_path(name)).await;
     assert_eq!(refused.status, 403, "{}", refused.text());
     slow.disarm().await;
     assert_eq!(upstream.file_requests(name), 0);
@@ -69,7 +73,7 @@ async fn a_node_that_joined_late_is_enough(
     cargo.ok(project, &["fetch", "--locked"]).await;
 
     // A failure of the upstream must not look like a missing crate.
-    let unknown = cluster.admin().get(&file_path("never-requested")).await;
+    let unknown = cluster.admin().get(&mirrored_index_path("never-requested")).await;
     assert_eq!(unknown.status, 503, "{}", unknown.text());
     assert_eq!(unknown.header("x-cache"), Some("upstream-unavailable"));
     assert!(unknown.header("retry-after").is_some());

@@ -3,12 +3,13 @@
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{
-    Client, Package, Reply, Setup, Upstream, amount, figure, wait_until, wait_until_within, within,
+    Client, Package, Reply, Setup, Upstream, amount, figure, mirrored_index_path, mirroring_crates,
+    wait_until, wait_until_within, within,
 };
 use time::OffsetDateTime;
 use time::macros::format_description;
 
-use super::{cargo_with_mirror, file_path, mirroring};
+use super::cargo_with_mirror;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_throttling_upstream_gets_no_early_request() {
@@ -59,7 +60,7 @@ async fn is_left_alone(
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_upstream_delays_an_update_only_once() {
     let upstream = Upstream::start().await;
-    let mut cluster = mirroring(1, &upstream).start().await;
+    let mut cluster = mirroring_crates(1, &upstream).start().await;
     let crates = amount(40, 500);
     let mut dependencies = String::new();
     for number in 0..crates {
@@ -87,8 +88,8 @@ async fn a_slow_upstream_delays_an_update_only_once() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_crate_is_found_within_a_minute_of_a_404() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start().await;
-    let (client, path) = (cluster.admin(), file_path("brand-new-crate"));
+    let cluster = mirroring_crates(1, &upstream).start().await;
+    let (client, path) = (cluster.admin(), mirrored_index_path("brand-new-crate"));
     let missing = client.get(&path).await;
     assert_eq!(missing.status, 404, "{}", missing.text());
     assert_eq!(missing.header("x-cache"), Some("upstream-missing"));
@@ -105,9 +106,9 @@ async fn a_new_crate_is_found_within_a_minute_of_a_404() {
 async fn a_mirror_waits_until_all_nodes_support_it() {
     let upstream = Upstream::start().await;
     upstream.add(&Package::new("early-crate", "1.0.0"));
-    let setup = mirroring(1, &upstream).set("cluster.feature_level_max", 2);
+    let setup = mirroring_crates(1, &upstream).set("cluster.feature_level_max", 2);
     let mut cluster = setup.start().await;
-    let (client, path) = (cluster.admin(), file_path("early-crate"));
+    let (client, path) = (cluster.admin(), mirrored_index_path("early-crate"));
     let early = client.get(&path).await;
     assert_eq!(early.status, 503, "{}", early.text());
     let reason = "mirrors need feature level 3, and the cluster is at level 2; upgrade all nodes, and remove `cluster.feature_level_max`";

@@ -1,8 +1,8 @@
 //! Tarballs that cargo builds, although it would not pack them. Their versions are published, so no one can change them.
 
-use cratekeeper_tests::{Package, Tar, Upstream, gzip};
+use cratekeeper_tests::{Package, Tar, Upstream, gzip, mirrored_crate_path, mirroring_crates};
 
-use super::{cargo_with_mirror, mirroring, tarball_path};
+use super::cargo_with_mirror;
 
 /// A record of an extension header, for a time with a fraction.
 const TIME: &[u8] = b"20 mtime=1700000.25\n";
@@ -37,7 +37,7 @@ fn unusual_archives() -> Vec<(Package, Vec<u8>)> {
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_builds_unusual_tarballs_through_the_mirror() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     let mut dependencies = String::new();
     for (package, tarball) in unusual_archives() {
         upstream.add_packed(&package, tarball, "2020-01-01T00:00:00Z");
@@ -51,7 +51,7 @@ async fn cargo_builds_unusual_tarballs_through_the_mirror() {
     let path = dangerous.path("link");
     let tar = dangerous.tar().entry(b'2', path.as_bytes(), "src/lib.rs", b"");
     upstream.add_packed(&dangerous, tar.tarball(), "2020-01-01T00:00:00Z");
-    let path = tarball_path("dangerous", "1.0.0");
+    let path = mirrored_crate_path("dangerous", "1.0.0");
     let refused = cluster.admin().get(&path).await;
     assert_eq!(refused.status, 403, "{}", refused.text());
     let reason = "cannot download dangerous 1.0.0: the tarball contains a symbolic link";

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, NO_TOKEN, Package, Upstream, wait_until_within, within};
+use cratekeeper_tests::{
+    Client, NO_TOKEN, Package, Upstream, mirrored_crate_path, mirrored_index_path,
+    mirroring_crates, wait_until_within, within,
+};
 use serde_json::json;
-
-use super::{apply, file_path, mirroring, tarball_path};
 
 /// Waits until the first downloads of `uses` clients are recorded. That takes at most a second.
 async fn uses_are_recorded(client: &Client, uses: usize) {
@@ -22,10 +23,10 @@ async fn uses_are_recorded(client: &Client, uses: usize) {
 async fn first_uses_survive_a_crash() {
     let upstream = Upstream::start().await;
     upstream.add(&Package::new("used-crate", "1.0.0"));
-    let mut cluster = mirroring(3, &upstream).quick_elections().start().await;
+    let mut cluster = mirroring_crates(3, &upstream).quick_elections().start().await;
     let alice = cluster.admin().publisher("alice").await;
     cluster.wait_converged().await;
-    let path = tarball_path("used-crate", "1.0.0");
+    let path = mirrored_crate_path("used-crate", "1.0.0");
     for token in [alice.token(), NO_TOKEN, alice.token()] {
         let client = cluster.admin_at(2).with_token(token);
         client.get(&path).await.expect_ok("a mirrored crate");
@@ -77,19 +78,19 @@ async fn replay_lists_the_refused_versions_in_use() {
         upstream.add(&Package::new(name, "1.0.0"));
         upstream.add(&Package::new(name, "1.1.0"));
     }
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     let admin = cluster.admin();
     let alice = admin.publisher("alice").await;
-    let lonely = admin.get(&file_path("lonely-crate")).await;
+    let lonely = admin.get(&mirrored_index_path("lonely-crate")).await;
     lonely.expect_ok("a crate that is not downloaded");
-    let used = alice.get(&tarball_path("popular-crate", "1.0.0")).await;
+    let used = alice.get(&mirrored_crate_path("popular-crate", "1.0.0")).await;
     used.expect_ok("a crate in use");
     uses_are_recorded(&admin, 1).await;
     pages_show_mirrored_crates(&admin).await;
     let before = admin.sequence().await;
 
     let policy = r#"rule = [{ name = "nothing", deny = { crate = "*" } }]"#;
-    let tried = apply(&cluster, policy, &["--dry-run"]).await;
+    let tried = cluster.apply_policy(policy, &["--dry-run"]).await;
     for expected in ["crates-io/popular-crate@1.0.0", "nothing", "alice"] {
         assert!(tried.contains(expected), "{tried}");
     }
@@ -104,6 +105,6 @@ async fn replay_lists_the_refused_versions_in_use() {
     assert_eq!(replay().await, json!({ "refused": [refused], "total": 1 }));
     assert_eq!(admin.sequence().await, before, "it wrote an event");
 
-    apply(&cluster, policy, &[]).await;
+    cluster.apply_policy(policy, &[]).await;
     assert_eq!(replay().await, json!({ "refused": [], "total": 0 }));
 }

@@ -3,13 +3,15 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Answer, Client, Package, Upstream, figure, wait_until};
+use cratekeeper_tests::{
+    Answer, Client, Cluster, Package, Upstream, ago, figure, mirrored_crate_path,
+    mirrored_index_path, mirroring_crates, wait_until,
+};
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::{ago, file_path, get_again, mirroring, set_rules, tarball_path};
+use super::get_again;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const YANKED: &str = "\"yanked\":true";
@@ -21,13 +23,13 @@ pub(crate) fn denying(name: &str) -> Value {
 
 pub(crate) async fn rules_apply_to_stored_tarballs(client: &Client, upstream: &Upstream) {
     upstream.add(&Package::new("kept-crate", "1.0.0"));
-    let path = tarball_path("kept-crate", "1.0.0");
+    let path = mirrored_crate_path("kept-crate", "1.0.0");
     // The answer to HEAD means that the tarball is stored.
     let stored = client.send(Method::HEAD, &path, None).await;
     let stored = stored.expect_ok("a stored tarball");
     let caching = stored.header("cache-control").unwrap_or_default();
     assert!(caching.contains("no-cache"), "caches ignore rules: {caching}");
-    set_rules(client, denying("kept-crate")).await;
+    client.set_rules(denying("kept-crate")).await;
     let refused = client.get(&path).await;
     assert_eq!(refused.status, 403, "a denied version can be downloaded");
 }
@@ -38,15 +40,9 @@ async fn all_nodes_return_the_same_verdict() {
     for name in ["disputed-crate", "calm-crate"] {
         upstream.add(&Package::new(name, "1.0.0"));
     }
-    let mut clocks = Vec::new();
-    let starting = mirroring(3, &upstream).start_with(|cluster| {
-        for node in &mut cluster.nodes {
-            clocks.extend(FakeClock::of(node, &cluster.scratch));
-        }
-    });
-    let cluster = starting.await;
+    let cluster = mirroring_crates(3, &upstream).with_clocks().start().await;
     let nodes: Vec<Client> = (0..3).map(|node| cluster.admin_at(node)).collect();
-    let calm = nodes[0].get(&file_path("calm-crate")).await;
+    let calm = nodes[0].get(&mirrored_index_path("calm-crate")).await;
     let calm = calm.expect_ok("calm-crate");
 
     let done = AtomicBool::new(false);
@@ -60,11 +56,8 @@ async fn all_nodes_return_the_same_verdict() {
     figure("index reads while the rules changed", reads);
 
     let young = json!([{ "name": "a day old", "hide": { "younger_than": "1d" } }]);
-    set_rules(&nodes[0], young).await;
-    match clocks.len() {
-        3 => a_majority_of_clocks_decides_the_age(&nodes, &upstream, &clocks).await,
-        _ => figure("clocks", "skipped: libfaketime is not installed"),
-    }
+    nodes[0].set_rules(young).await;
+    a_majority_of_clocks_decides_the_age(&nodes, &upstream, &cluster).await;
 }
 
 /// Reads a file that no rule concerns. Its bytes stay the same, so the client's copy must stay current.
@@ -84,14 +77,14 @@ async fn change_rules(nodes: &[Client]) {
     for (round, changed) in nodes.iter().cycle().take(12).enumerate() {
         let is_denied = round % 2 == 0;
         let rules = if is_denied { denying(name) } else { json!([]) };
-        set_rules(changed, rules).await;
-        let file = changed.get(&file_path(name)).await.expect_ok(name);
+        changed.set_rules(rules).await;
+        let file = changed.get(&mirrored_index_path(name)).await.expect_ok(name);
         assert_eq!(file.text().contains(YANKED), is_denied, "round {round}");
         for node in nodes {
             // A node that does not know the rule yet must wait for it, because it is older than the client's file.
             let same = get_again(node, &file, name).await;
             assert_eq!(same.status, 304, "round {round}: {}", same.text());
-            let tarball = node.get(&tarball_path(name, "1.0.0")).await;
+            let tarball = node.get(&mirrored_crate_path(name, "1.0.0")).await;
             assert_eq!(tarball.status == 403, is_denied, "round {round}");
         }
     }
@@ -101,9 +94,9 @@ async fn change_rules(nodes: &[Client]) {
 async fn a_majority_of_clocks_decides_the_age(
     nodes: &[Client],
     upstream: &Upstream,
-    clocks: &[FakeClock],
+    cluster: &Cluster,
 ) {
-    clocks[2].jump(3600);
+    cluster.jump_at(2, 3600);
     let crates = [
         ("young-crate", 2 * DAY / 3, [true, true, true]),
         ("ageing-crate", DAY - Duration::from_secs(1800), [true, true, true]),
@@ -113,8 +106,8 @@ async fn a_majority_of_clocks_decides_the_age(
         upstream.add_published(&Package::new(name, "1.0.0"), &ago(age));
         assert_eq!(hidden(nodes, name).await, expected, "{name}");
     }
-    for (clock, ahead) in clocks.iter().zip([3600, 0, 3600]) {
-        clock.jump(ahead);
+    for (place, ahead) in [3600, 0, 3600].into_iter().enumerate() {
+        cluster.jump_at(place, ahead);
     }
     wait_until("all nodes free the version", async || {
         hidden(nodes, "ageing-crate").await == [false; 3]
@@ -126,7 +119,7 @@ async fn a_majority_of_clocks_decides_the_age(
 async fn hidden(nodes: &[Client], name: &str) -> Vec<bool> {
     let mut hidden = Vec::new();
     for node in nodes {
-        let file = node.get(&file_path(name)).await.expect_ok(name);
+        let file = node.get(&mirrored_index_path(name)).await.expect_ok(name);
         hidden.push(file.text().contains(YANKED));
     }
     hidden

@@ -2,34 +2,12 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Cluster, Package, Upstream, figure, test_name};
+use cratekeeper_tests::lab::{DAY, MINUTE};
+use cratekeeper_tests::{Package, Upstream, ago, mirrored_index_path, mirroring_crates};
 use time::OffsetDateTime;
 use time::macros::datetime;
 
-use super::{
-    ago, cargo_with_mirror, checked_file, file_path, locked_project, locked_version, mirroring,
-};
-
-const MINUTE: i64 = 60;
-const DAY: i64 = 24 * 60 * MINUTE;
-
-/// Starts a mirror whose clock is off by this many seconds. Returns `None` if that is not possible here.
-async fn start(upstream: &Upstream, seconds: i64) -> Option<(Cluster, FakeClock)> {
-    let mut clock = None;
-    let starting = mirroring(1, upstream).start_with(|cluster| {
-        clock = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
-        if let Some(clock) = &clock {
-            clock.jump(seconds);
-        }
-    });
-    let cluster = starting.await;
-    if clock.is_none() {
-        let why = "skipped: libfaketime is not installed: run scripts/setup";
-        figure(&test_name(), why);
-    }
-    Some((cluster, clock?))
-}
+use super::{cargo_with_mirror, checked_file, locked_project, locked_version};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn young_versions_are_hidden_but_locked_ones_build() {
@@ -38,9 +16,7 @@ async fn young_versions_are_hidden_but_locked_ones_build() {
     upstream.add(&Package::new(name, "1.0.0"));
     let young = Package::new(name, "1.1.0");
     upstream.add_published(&young, &ago(Duration::ZERO));
-    let Some((cluster, clock)) = start(&upstream, 0).await else {
-        return;
-    };
+    let cluster = mirroring_crates(1, &upstream).with_clocks().start().await;
     let cargo = cargo_with_mirror(&cluster, "new", &cluster.public_url);
     let project = cargo.library("project", "0.1.0", &format!("{name} = \"1\""));
     cargo.ok(&project, &["generate-lockfile"]).await;
@@ -53,7 +29,7 @@ async fn young_versions_are_hidden_but_locked_ones_build() {
     assert!(explained.contains(expected), "{explained}");
 
     // Nothing happens in the history, but the version is old enough now.
-    clock.jump(DAY + MINUTE);
+    cluster.jump(DAY + MINUTE);
     cargo.ok(&project, &["update"]).await;
     assert_eq!(locked_version(&project, name), "1.1.0");
 }
@@ -68,15 +44,13 @@ async fn a_lure_does_not_change_the_resolution() {
     }
     let morning = datetime!(2026-08-20 07:00 UTC) - OffsetDateTime::now_utc();
     let morning = morning.whole_seconds();
-    let Some((cluster, clock)) = start(&upstream, morning).await else {
-        return;
-    };
+    let cluster = mirroring_crates(1, &upstream).with_clocks_ahead(morning).start().await;
     let cargo = cargo_with_mirror(&cluster, "victim", &cluster.public_url);
     let project = cargo.library("project", "0.1.0", "arrayref = \"0.3\"");
     cargo.ok(&project, &["generate-lockfile"]).await;
     assert_eq!(locked_version(&project, name), "0.3.9");
 
-    clock.jump(morning + 20 * MINUTE);
+    cluster.jump(morning + 20 * MINUTE);
     let yanked = upstream.file(name).replace("false", "true");
     upstream.write_file(name, &yanked);
     upstream.add_published(&Package::new(name, "0.3.10"), "2026-08-20T07:15:00Z");
@@ -89,7 +63,7 @@ async fn a_lure_does_not_change_the_resolution() {
     assert!(page.contains(">version 0.3.9</a> instead."), "{page}");
 
     // Had no one noticed the malware, the mirror would return the upstream's file on the next day.
-    clock.jump(morning + DAY + 20 * MINUTE);
-    let file = client.get(&file_path(name)).await.expect_ok(name);
+    cluster.jump(morning + DAY + 20 * MINUTE);
+    let file = client.get(&mirrored_index_path(name)).await.expect_ok(name);
     assert_eq!(file.text(), upstream.file(name));
 }

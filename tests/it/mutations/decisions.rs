@@ -4,7 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, Cluster, Package, Setup, wait_for_within, wait_until_within};
+use cratekeeper_tests::{
+    Client, Cluster, Package, Setup, Workload, assert_nothing_lost, wait_for_within,
+    wait_until_within,
+};
 use futures::FutureExt;
 use futures::future::join_all;
 use reqwest::Method;
@@ -13,7 +16,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::{Detector, Stage, agree};
-use crate::workload::{Workload, assert_nothing_lost};
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {

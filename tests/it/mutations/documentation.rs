@@ -1,12 +1,11 @@
 //! Documentation of crates. Authors choose the scripts in it.
 
-use cratekeeper_tests::{Package, Setup};
+use cratekeeper_tests::{Package, Setup, docs_archive};
 use futures::FutureExt;
 
 use super::{Detector, Stage};
 use crate::documentation::hostile::every_response_is_isolated;
 use crate::documentation::own_host::Site;
-use crate::documentation::{documentation, store};
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {
@@ -64,7 +63,7 @@ async fn every_kind_of_file(stage: Stage) {
     let published = admin.publish(&Package::new("anvils", "1.0.0")).await;
     published.expect_ok("a crate");
     let files = [("anvils/attack.html", ""), ("anvils/attack.svg", "")];
-    let stored = store(&admin, "anvils/1.0.0", documentation(&files)).await;
+    let stored = admin.store_docs("anvils/1.0.0", docs_archive(&files)).await;
     stored.expect_ok("the documentation");
     every_response_is_isolated(&admin).await;
 }

@@ -3,14 +3,16 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use cratekeeper_tests::{Image, ImageContent, digest_of, wait_until_within};
+use cratekeeper_tests::lab::{HOUR, MINUTE};
+use cratekeeper_tests::{
+    Image, ImageContent, SweptCluster, digest_of, serving_images, small_image, small_index,
+    wait_until_within,
+};
 use futures::FutureExt;
 use reqwest::Method;
 use serde_json::json;
 
 use super::{Detector, Stage};
-use crate::images::passing_time::{HOUR, MINUTE, Registry};
-use crate::images::{serving_images, small_image, small_index, token_for};
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {
@@ -63,8 +65,7 @@ async fn pushed_and_removed(stage: Stage) {
     let setup = serving_images(1).set("registry.read_access", "authenticated");
     let cluster = stage.start(setup).await;
     let admin = cluster.admin();
-    admin.publisher("bob").await;
-    let bob = token_for(&admin, "bob", &["image:*"]).await;
+    let bob = admin.publisher_of("bob", &["image:*"]).await;
     let (secret, image) = (small_image(1), bob.image("bobs/api"));
     admin.image("secret/api").push("1.0.0", &secret).await;
     let no_readers = Bytes::from(json!({"readers": []}).to_string());
@@ -114,13 +115,12 @@ async fn removed_in_between(stage: Stage) {
     assert_eq!(status, 404, "a manifest names a removed layer");
 }
 
-async fn with_clocks(stage: Stage, nodes: usize) -> Registry {
+async fn with_clocks(stage: Stage, nodes: usize) -> SweptCluster {
     let setup = serving_images(nodes).mutated(stage.mutation);
     // Then an object can be deleted a day after the first sweep that finds it without a name.
     let days = if nodes == 1 { 7 } else { 0 };
     let setup = setup.set("images.restorable_days", days);
-    let registry = Registry::start(setup, stage.scratch).await;
-    registry.expect("scripts/setup installs libfaketime")
+    SweptCluster::start(setup, stage.scratch).await
 }
 
 async fn days_pass(stage: Stage) {

@@ -1,6 +1,6 @@
 //! Imports from another registry: their order, their completeness, and the old token. Then the old address.
 
-use cratekeeper_tests::Setup;
+use cratekeeper_tests::{Setup, serving_all_formats};
 use futures::FutureExt;
 
 use super::{Detector, Stage};
@@ -10,7 +10,6 @@ use crate::import::{
     the_old_token_stays_with_the_old_registry, with_alias,
 };
 use crate::imported_versions::lists_have_the_old_dates;
-use crate::packages::all_formats::serving_all_formats;
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {

@@ -4,14 +4,14 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cratekeeper_tests::{Cluster, Package, Setup, wait_until_within};
+use cratekeeper_tests::{
+    Cluster, Package, Setup, Workload, assert_nothing_lost, wait_until_within,
+};
 use futures::FutureExt;
 use reqwest::Method;
 use serde_json::json;
 
 use super::{Detector, Stage, agree};
-use crate::snapshots::{applied, purge_beyond};
-use crate::workload::{Workload, assert_nothing_lost};
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {
@@ -137,10 +137,10 @@ async fn back_by_snapshot(stage: Stage) {
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 4);
     let away = (cluster.leader().await + 1) % 3;
-    let seen = applied(&cluster, away).await;
+    let seen = cluster.applied(away).await;
     cluster.nodes[away].kill();
     workload.progress(60).await;
-    purge_beyond(&cluster, seen).await;
+    cluster.purge_beyond(seen).await;
     cluster.nodes[away].start_and_wait().await;
     workload.progress(10).await;
     let acknowledged = workload.finish().await;
@@ -154,12 +154,12 @@ async fn rotten_snapshot(stage: Stage) {
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 3);
     let away = (cluster.leader().await + 1) % 3;
-    let seen = applied(&cluster, away).await;
+    let seen = cluster.applied(away).await;
     cluster.nodes[away].kill();
     workload.progress(60).await;
     // Finish the workload first, so that the node continues to receive the same snapshot.
     let acknowledged = workload.finish().await;
-    purge_beyond(&cluster, seen).await;
+    cluster.purge_beyond(seen).await;
     let point = "receive-finished";
     cluster.nodes[away].abort_at(point).await;
     cluster.nodes[away].start();
@@ -190,7 +190,7 @@ async fn outdated_snapshot(stage: Stage) {
     let snapshots = node.directory.join("snapshots");
     let limit = Duration::from_secs(60);
     wait_until_within("the build begins", limit, async || has_unfinished(&snapshots)).await;
-    let seen = applied(&cluster, slow).await;
+    let seen = cluster.applied(slow).await;
     node.process().signal("STOP");
     workload.progress(40).await;
     workload.finish().await;
@@ -200,7 +200,7 @@ async fn outdated_snapshot(stage: Stage) {
         admin.cluster().await["purged"].as_u64() > Some(seen)
     })
     .await;
-    let newest = applied(&cluster, leader).await;
+    let newest = cluster.applied(leader).await;
     node.process().signal("CONT");
     wait_until_within("a newer snapshot arrives", limit, async || {
         let shown = cluster.admin_at(slow).get("/api/v1/cluster").await;

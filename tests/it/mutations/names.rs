@@ -1,10 +1,9 @@
 //! Publishers and jobs that want names which belong to a public registry or to someone else.
 
-use cratekeeper_tests::{IdentityProvider, PypiFeatures, PypiUpstream};
+use cratekeeper_tests::{IdentityProvider, PypiFeatures, PypiUpstream, serving_all_formats};
 use futures::FutureExt;
 
 use super::{Detector, Stage};
-use crate::packages::all_formats::serving_all_formats;
 use crate::packages::names::parent_modules::paths_above_foreign_modules_stay_shared;
 use crate::packages::names::{
     claims_ignore_spelling, jobs_create_only_what_their_patterns_match,

@@ -1,16 +1,18 @@
 //! Packages of other languages: outdated and repeated requests, hidden packages, a node that lacks the others, and a store that has lost a file.
 
-use cratekeeper_tests::{PypiFeatures, PypiUpstream, Wheel};
+use cratekeeper_tests::{
+    PypiFeatures, PypiUpstream, Wheel, serving_all_formats, serving_everything, serving_npm,
+    serving_python,
+};
 use futures::FutureExt;
 
 use super::{Detector, Stage};
-use crate::packages::all_formats::{no_one_finds_hidden_packages, publish, serving_all_formats};
+use crate::packages::all_formats::no_one_finds_hidden_packages;
 use crate::packages::rows::{before_a_rollback, files_keep_their_content_after_a_rollback};
 use crate::packages::{
     a_lost_file_is_named, a_lost_machine_gets_its_packages_back,
     a_node_without_a_majority_does_not_redirect, outdated_documents_change_nothing,
-    serving_everything, serving_npm, serving_python, wheels_keep_their_name_and_content,
-    with_public_index,
+    wheels_keep_their_name_and_content, with_public_index,
 };
 
 /// The only scenario that needs release 0.3.0.
@@ -100,7 +102,7 @@ async fn lost_machine(stage: Stage) {
 
 async fn lost_file(stage: Stage) {
     let cluster = stage.start(serving_python(1)).await;
-    let published = publish(&cluster.admin(), "pypi", "kit").await;
+    let published = cluster.admin().publish_sample("pypi", "kit").await;
     published.expect_ok("a package");
     let place = cluster.scratch.path().join("backup");
     let place = place.to_str().expect("a test's path is UTF-8");

@@ -3,12 +3,13 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Cluster, Package, Setup, wait_for_within, wait_until_within};
+use cratekeeper_tests::{
+    Cluster, Package, Setup, Workload, assert_nothing_lost, wait_for_within, wait_until_within,
+};
 use futures::FutureExt;
 
 use super::{Detector, Stage, agree};
 use crate::kill_points::leave_a_tail;
-use crate::workload::{Workload, assert_nothing_lost};
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {

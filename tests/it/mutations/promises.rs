@@ -171,7 +171,7 @@ async fn store(stage: Stage) {
     let admin = cluster.admin();
     publish(&admin, "kept", "1.0.0").await.expect_ok("a publish");
     publish(&admin, "rotten", "1.0.0").await.expect_ok("a publish");
-    let tarballs = cluster.scratch.path().join("tarballs");
+    let tarballs = cluster.store();
     flip(&cluster).await;
     let path = "/api/v1/crates/rotten/1.0.0/download";
     let rotten = admin.try_send(Method::GET, path, None, &[]).await;

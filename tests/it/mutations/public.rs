@@ -1,6 +1,9 @@
 //! Public packages, with an upstream that returns old documents or wants private names, and with nodes that have missed changes.
 
-use cratekeeper_tests::{GemUpstream, GoUpstream, MavenUpstream, NpmUpstream, PypiUpstream, Setup};
+use cratekeeper_tests::{
+    GemUpstream, GoUpstream, MavenUpstream, NpmUpstream, PypiUpstream, Setup, mirroring_gems,
+    mirroring_go, mirroring_maven, mirroring_npm, mirroring_python,
+};
 use futures::FutureExt;
 
 use super::{Detector, Stage};
@@ -9,21 +12,16 @@ use crate::closed_registries::installs::one_bundle_is_enough;
 use crate::closed_registries::later_bundles::no_tag_moves_back;
 use crate::closed_registries::restores::malware_stays_denied;
 use crate::mirror::full_volume::copies_leave_free_space;
-use crate::public::mirroring_npm;
 use crate::public::names::a_lonely_node_sends_no_new_name;
 use crate::public::older_lists::{lists_never_lose_a_rule, older_answers_drop_no_version};
 use crate::public_go::ages::forged_numbers_are_refused;
-use crate::public_go::mirroring_go;
 use crate::public_go::names::cached_names_become_private;
 use crate::public_go::removals::{short_lists_remove_nothing, takedowns_are_removals};
-use crate::public_maven::mirroring_maven;
 use crate::public_maven::names::own_groups_stay_here;
 use crate::public_maven::rules::young_versions_are_refused;
 use crate::public_python::metadata::only_bytes_of_a_wheel_count;
-use crate::public_python::mirroring_python;
 use crate::public_python::rules::late_wheel_is_refused;
 use crate::public_ruby::lists::new_names_are_appended;
-use crate::public_ruby::mirroring_gems;
 use crate::public_ruby::names::files_reveal_no_private_name;
 
 pub(super) const DETECTORS: &[Detector] = &[

@@ -1,11 +1,9 @@
 //! Public images, with many clients at the same time, and with an upstream that moves a tag.
 
-use cratekeeper_tests::ImageUpstream;
+use cratekeeper_tests::{ImageUpstream, SweptCluster, mirroring_images};
 use futures::FutureExt;
 
 use super::{Detector, Stage};
-use crate::images::passing_time::Registry;
-use crate::public_images::mirroring_images;
 use crate::public_images::moves::{
     other_tags_end_no_wait, with_rolling_tags, withdrawn_digests_are_skipped,
 };
@@ -42,8 +40,7 @@ async fn eight_clients(stage: Stage) {
 async fn attacked_tags(stage: Stage) {
     let upstream = ImageUpstream::start().await;
     let setup = with_rolling_tags(&upstream).mutated(stage.mutation);
-    let started = Registry::start(setup, stage.scratch).await;
-    let mut registry = started.expect("libfaketime is installed: run scripts/setup");
+    let mut registry = SweptCluster::start(setup, stage.scratch).await;
     other_tags_end_no_wait(&mut registry.cluster, &upstream).await;
     withdrawn_digests_are_skipped(&mut registry, &upstream).await;
 }

@@ -38,9 +38,7 @@ pub(super) const DETECTORS: &[Detector] = &[
 ];
 
 async fn prepared(stage: Stage, days: i64) -> Calendar {
-    let calendar =
-        before_deletions(Setup::nodes(3).mutated(stage.mutation), stage.scratch, days).await;
-    calendar.expect("scripts/setup installs libfaketime")
+    before_deletions(Setup::nodes(3).mutated(stage.mutation), stage.scratch, days).await
 }
 
 async fn frozen_node(stage: Stage) {

@@ -1,13 +1,12 @@
 //! People leave a team or sign out, and a token expires. From then on, no one must have the rights that this gave them.
 
-use cratekeeper_tests::{IdentityProvider, Setup};
+use cratekeeper_tests::{IdentityProvider, Setup, signing_in};
 use futures::FutureExt;
 
 use super::{Detector, Stage};
 use crate::remembered_passwords::{closed, websites_change_nothing};
 use crate::sign_in::{
     expiring_tokens_link_nothing, former_members_publish_nothing, sessions_end_on_all_nodes,
-    signing_in,
 };
 use crate::trusted_jobs::exchange::{closed_with_github, reading_jobs_add_no_event};
 

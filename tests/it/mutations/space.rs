@@ -1,11 +1,9 @@
 //! Packages that people publish and remove while days pass. The sweep deletes nothing that a client or a young backup needs.
 
-use cratekeeper_tests::Setup;
+use cratekeeper_tests::{Setup, SweptCluster, serving_all_formats};
 use futures::FutureExt;
 
 use super::{Detector, Stage};
-use crate::images::passing_time::Registry;
-use crate::packages::all_formats::serving_all_formats;
 use crate::packages::space::{
     a_late_event_counts, only_unused_files_are_deleted, restorable_for_a_day,
 };
@@ -29,9 +27,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     },
 ];
 
-async fn with_clocks(stage: Stage, setup: Setup) -> Registry {
-    let registry = Registry::start(setup.mutated(stage.mutation), stage.scratch).await;
-    registry.expect("scripts/setup installs libfaketime")
+async fn with_clocks(stage: Stage, setup: Setup) -> SweptCluster {
+    SweptCluster::start(setup.mutated(stage.mutation), stage.scratch).await
 }
 
 async fn days_pass(stage: Stage) {

@@ -2,13 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use cratekeeper_tests::{Cluster, Package, Setup, wait_for_within, wait_until_within};
+use cratekeeper_tests::{
+    Cluster, Package, Setup, Workload, assert_nothing_lost, wait_for_within, wait_until_within,
+};
 use futures::FutureExt;
 use reqwest::Method;
 use serde_json::json;
 
 use super::{Detector, Stage, agree};
-use crate::workload::{Workload, assert_nothing_lost};
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {

@@ -30,9 +30,9 @@ async fn npm_installs_what_the_old_document_has_listed() {
     assert!(found.contains(r#""name":"JSONStream""#), "{found}");
 
     let admin = &registry.admin;
-    let later = admin.publish_npm(&NpmPackage::new("JSONStream", "1.1.0")).await;
+    let later = admin.publish(&NpmPackage::new("JSONStream", "1.1.0")).await;
     later.expect_ok("a later version");
-    let refused = admin.publish_npm(&NpmPackage::new("@acme/Other", "1.0.0")).await;
+    let refused = admin.publish(&NpmPackage::new("@acme/Other", "1.0.0")).await;
     assert_eq!(refused.status, 400, "{}", refused.text());
 
     let Some(network) = registry.network(&["npm"]).await else {

@@ -48,7 +48,7 @@ async fn python_files_are_listed_as_in_the_old_index() {
     assert_eq!(listed.matches("data-requires-python=\"&lt;3\"").count(), 1);
     assert!(!listed.contains("data-yanked"), "{listed}");
     let later = Wheel::new("acme-kit", "2.0");
-    registry.admin.publish_wheel(&later).await.expect_ok("a later version");
+    registry.admin.publish(&later).await.expect_ok("a later version");
     registry.must_link("/search?q=acme-kit", ID).await;
 
     if let Some(network) = registry.network(&["uv", "python3"]).await {

@@ -3,15 +3,14 @@
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use cratekeeper_tests::{
-    Client, Cluster, IdentityProvider, NO_TOKEN, PUBLISHER_SCOPES, Reply, Setup, TokenServer,
+    Client, Cluster, IdentityProvider, MANAGED_FORMATS, NO_TOKEN, PUBLISHER_SCOPES, Reply, Setup,
+    TokenServer, gitlab_job, sample_id, serving_all_formats,
 };
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::json;
 
 use super::{assert_reads, nexus, publish_all, start};
-use crate::packages::all_formats::{MANAGED_FORMATS, id, limit, publish, serving_all_formats};
-use crate::trusted_jobs::{gitlab_job, trust};
 
 const VALID: &str = "Bearer valid-old-secret";
 const LIST: &str = "/npm/@acme/kit";
@@ -45,7 +44,7 @@ pub(crate) async fn an_old_token_changes_nothing(cluster: &Cluster) {
     assert_reads(&client, "kit", 200).await;
     let mut answers = Vec::new();
     for format in MANAGED_FORMATS {
-        answers.push(publish(&client, format, "new").await);
+        answers.push(client.publish_sample(format, "new").await);
     }
     for (method, path) in [
         (Method::PUT, "/npm/-/package/@acme%2fkit/dist-tags/next"),
@@ -75,7 +74,7 @@ async fn old_tokens_read_only_what_the_old_registry_confirms() {
     publish_all(&cluster, "kit").await;
     publish_all(&cluster, "secret").await;
     for format in MANAGED_FORMATS {
-        limit(&cluster.admin(), &id(format, "secret")).await;
+        cluster.admin().hide(&sample_id(format, "secret")).await;
     }
     assert_reads(&nexus(&cluster, &cluster.admin_token), "secret", 200).await;
     // First, because the node tries invented credentials only once an hour.
@@ -156,11 +155,11 @@ async fn our_tokens_stay_here(cluster: &Cluster, old: &TokenServer, gitlab: &Ide
     admin.publisher("alice").await;
     let pipeline = json!({"login": "alice", "issuer": "gitlab", "claims": {"project_path": "acme/kit"},
         "scopes": PUBLISHER_SCOPES, "crates": ["npm:*"]});
-    trust(&admin, pipeline).await;
+    admin.trust(pipeline).await;
     let job = |project| gitlab.job_token(gitlab_job(gitlab, project), &cluster.public_url);
     let as_user = BASE64_STANDARD.encode(format!("{}:x", admin.token()));
     let before = old.requests("");
-    let published = publish(&nexus(cluster, &job("acme/kit")), "npm", "built").await;
+    let published = nexus(cluster, &job("acme/kit")).publish_sample("npm", "built").await;
     published.expect_ok("a job publishes");
     for wrong in [job("other/kit"), format!("Basic {as_user}"), "ck_a".into()] {
         assert!(matches!(status(cluster, &wrong).await, 401 | 403));

@@ -2,167 +2,17 @@
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Answer, Client, Cluster, IdentityProvider, NO_TOKEN, NpmPackage, PUBLISHER_SCOPES, Package,
-    Setup, Tar, Visitor, Wheel, gzip, wait_until, zip,
+    Answer, Client, Cluster, FORMATS, IdentityProvider, NO_TOKEN, NpmPackage, PUBLISHER_SCOPES,
+    Package, Setup, Visitor, gitlab_job, sample_id, sample_paths, serving_all_formats, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use crate::images::assert_explained;
-use crate::reading_limits::without_unique_parts;
-use crate::trusted_jobs::{gitlab_job, trust};
-
-pub(crate) const FORMATS: [&str; 6] = ["npm", "pypi", "maven", "go", "gem", "file"];
-/// The formats that package managers install. Their packages have dependencies, and older releases know them.
-pub(crate) const MANAGED_FORMATS: [&str; 5] = ["npm", "pypi", "maven", "go", "gem"];
 /// Two names of the same length, so that responses about them can be compared.
 const HIDDEN: &str = "lagoon";
 const FREE: &str = "vacant";
 const VERSIONS: usize = 50;
-/// The readme of Go modules and gems.
-const README: &str = "# Kit\n\n*Fast* tools.\n";
-
-pub(crate) fn serving_all_formats(nodes: usize) -> Setup {
-    Setup::nodes(nodes).set("packages.formats", FORMATS.to_vec())
-}
-
-/// Returns the ID of a package that a test has published.
-pub(crate) fn id(format: &str, name: &str) -> String {
-    match format {
-        "npm" => format!("npm:@acme/{name}"),
-        "pypi" => format!("pypi:acme-{name}"),
-        "maven" => format!("maven:com.acme:{name}"),
-        "go" => format!("go:example.com/acme/{name}"),
-        "file" => format!("file:acme/{name}"),
-        _ => format!("gem:acme_{name}"),
-    }
-}
-
-/// Publishes a package with one version.
-pub(crate) async fn publish(client: &Client, format: &str, name: &str) -> Answer {
-    publish_needing(client, format, name, None).await
-}
-
-/// Publishes a package that needs another one of the same format.
-pub(super) async fn publish_needing(
-    client: &Client,
-    format: &str,
-    name: &str,
-    needed: Option<&str>,
-) -> Answer {
-    let needed = needed.map(|needed| id(format, needed));
-    let needed = needed.as_deref().and_then(|id| id.split_once(':'));
-    let needed = needed.map(|(_, name)| name);
-    let (method, path, body) = match format {
-        "npm" => {
-            let dependencies: Map<_, _> =
-                needed.map(|it| (it.to_owned(), json!("^1.0.0"))).into_iter().collect();
-            let package = npm(name).field("dependencies", dependencies);
-            return client.publish_npm(&package).await;
-        }
-        "pypi" => {
-            let wheel = match needed {
-                Some(needed) => wheel(name).field("Requires-Dist", &format!("{needed}>=1.0")),
-                None => wheel(name),
-            };
-            return client.publish_wheel(&wheel).await;
-        }
-        "maven" => {
-            let path = format!("/maven/com/acme/{name}/1.0/{name}-1.0.pom");
-            let needed = needed.and_then(|it| it.split_once(':'));
-            let needed = needed.map(|(group, artifact)| {
-                format!("<dependencies><dependency><groupId>{group}</groupId><artifactId>{artifact}</artifactId><version>1.0</version></dependency></dependencies>")
-            });
-            let pom = format!(
-                "<project><modelVersion>4.0.0</modelVersion><groupId>com.acme</groupId><artifactId>{name}</artifactId><version>1.0</version>\
-                 <licenses><license><name>MIT</name></license></licenses>{}</project>",
-                needed.unwrap_or_default()
-            );
-            (Method::PUT, path, pom.into_bytes())
-        }
-        "go" => {
-            let needed = needed.map(|it| format!("require {it} v1.0.0\n"));
-            let needed = needed.unwrap_or_default();
-            let module = format!("module example.com/acme/{name}\ngo 1.22\n{needed}");
-            let path = format!("/go/example.com/acme/{name}/@v/v1.0.0.zip");
-            (Method::PUT, path, zip(&[("README.md", README), ("go.mod", &module)]))
-        }
-        "file" => {
-            let path = format!("/files/acme/{name}/1.0.0/{name}.bin");
-            (Method::PUT, path, format!("firmware of {name}").into_bytes())
-        }
-        _ => ("POST".parse().expect("a method"), "/gems/api/v1/gems".to_owned(), gem(name, needed)),
-    };
-    client.send(method, &path, Some(Bytes::from(body))).await
-}
-
-fn npm(name: &str) -> NpmPackage {
-    NpmPackage::new(&format!("@acme/{name}"), "1.0.0")
-}
-
-pub(super) fn wheel(name: &str) -> Wheel {
-    Wheel::new(&format!("acme-{name}"), "1.0")
-}
-
-pub(crate) fn gem(name: &str, needed: Option<&str>) -> Vec<u8> {
-    let any = "!ruby/object:Gem::Requirement\n  requirements:\n  - - \">=\"\n    - !ruby/object:Gem::Version\n      version: '0'\n";
-    let needed = match needed {
-        Some(needed) => {
-            format!("\n- !ruby/object:Gem::Dependency\n  name: {needed}\n  type: :runtime")
-        }
-        None => " []".to_owned(),
-    };
-    let description = format!(
-        "--- !ruby/object:Gem::Specification\nname: acme_{name}\nversion: !ruby/object:Gem::Version\n  version: 1.0.0\nplatform: ruby\ndependencies:{needed}\nrequired_ruby_version: {any}required_rubygems_version: {any}summary: Made by a test\nlicenses:\n- MIT\n"
-    );
-    let files = Tar::new().file("README.md", README.as_bytes());
-    Tar::new()
-        .file("metadata.gz", &gzip(description.as_bytes()))
-        .file("data.tar.gz", &files.tarball())
-        .finish()
-}
-
-/// Returns everything that clients of a format can read about a package.
-pub(crate) fn paths(format: &str, name: &str) -> Vec<String> {
-    let paths: &[&str] = match format {
-        "npm" => &[
-            "/npm/@acme%2fNAME",
-            "/npm/@acme/NAME/-/NAME-1.0.0.tgz",
-            "/npm/-/package/@acme%2fNAME/dist-tags",
-        ],
-        "pypi" => &[
-            "/pypi/simple/acme-NAME/",
-            "/pypi/files/acme-NAME/acme_NAME-1.0-py3-none-any.whl",
-            "/pypi/files/acme-NAME/acme_NAME-1.0-py3-none-any.whl.metadata",
-        ],
-        "maven" => &[
-            "/maven/com/acme/NAME/maven-metadata.xml",
-            "/maven/com/acme/NAME/",
-            "/maven/com/acme/NAME/1.0/NAME-1.0.pom",
-            "/maven/com/acme/NAME/1.0/NAME-1.0.pom.sha1",
-        ],
-        "go" => &[
-            "/go/example.com/acme/NAME/@v/list",
-            "/go/example.com/acme/NAME/@latest",
-            "/go/example.com/acme/NAME/@v/v1.0.0.mod",
-            "/go/example.com/acme/NAME/@v/v1.0.0.zip",
-        ],
-        "file" => &[
-            "/files/acme/NAME/1.0.0/NAME.bin",
-            "/files/acme/NAME/1.0.0/SHA256SUMS",
-            "/files/acme/NAME/latest/NAME.bin",
-        ],
-        _ => &[
-            "/gems/info/acme_NAME",
-            "/gems/gems/acme_NAME-1.0.0.gem",
-            "/gems/quick/Marshal.4.8/acme_NAME-1.0.0.gemspec.rz",
-            "/gems/api/v1/gems/acme_NAME/owners.yaml",
-            "/gems/api/v1/versions/acme_NAME.json",
-        ],
-    };
-    paths.iter().map(|path| path.replace("NAME", name)).collect()
-}
 
 async fn token_for(admin: &Client, login: &str, more: Value) -> Client {
     let mut token = json!({"name": "packages", "scopes": PUBLISHER_SCOPES});
@@ -175,16 +25,8 @@ async fn token_for(admin: &Client, login: &str, more: Value) -> Client {
 
 /// Creates a publisher with a token for packages of all formats.
 pub(super) async fn publisher(admin: &Client, login: &str) -> Client {
-    admin.publisher(login).await;
     let patterns = FORMATS.map(|format| format!("{format}:*"));
-    token_for(admin, login, json!({"crates": patterns})).await
-}
-
-pub(crate) async fn limit(admin: &Client, pattern: &str) {
-    let readers = Bytes::from(json!({"readers": []}).to_string());
-    let path = format!("/api/v1/limits/{pattern}");
-    let limited = admin.send(Method::PUT, &path, Some(readers)).await;
-    assert!(limited.status < 300, "{}", limited.text());
+    admin.publisher_of(login, &patterns.each_ref().map(String::as_str)).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -192,7 +34,7 @@ async fn hidden_packages_look_missing() {
     let setup = serving_all_formats(1).set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
     no_one_finds_hidden_packages(&cluster).await;
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }
 
 pub(crate) async fn no_one_finds_hidden_packages(cluster: &Cluster) {
@@ -200,21 +42,21 @@ pub(crate) async fn no_one_finds_hidden_packages(cluster: &Cluster) {
     let alice = publisher(&admin, "alice").await;
     let bob = publisher(&admin, "bob").await;
     // For a cluster, for example, that should only download these. Its owner could see everything.
-    let visible = FORMATS.map(|format| id(format, "visible"));
+    let visible = FORMATS.map(|format| sample_id(format, "visible"));
     let pull = json!({"scopes": ["read"], "crates": visible});
     let pull = token_for(&admin, "alice", pull).await;
     for format in FORMATS {
         for (client, name) in [(&alice, HIDDEN), (&bob, "visible")] {
-            let published = publish(client, format, name).await;
+            let published = client.publish_sample(format, name).await;
             assert!(published.status < 300, "{format}: {}", published.text());
         }
         assert_hidden(&pull, format, "403").await;
         assert_pages_hide_it(cluster, &pull, format).await;
-        for path in paths(format, "visible") {
+        for path in sample_paths(format, "visible") {
             pull.get(&path).await.expect_ok(&path);
         }
-        limit(&admin, &id(format, HIDDEN)).await;
-        for path in paths(format, HIDDEN) {
+        admin.hide(&sample_id(format, HIDDEN)).await;
+        for path in sample_paths(format, HIDDEN) {
             alice.get(&path).await.expect_ok(&path);
         }
         assert_hidden(&bob, format, "404").await;
@@ -238,26 +80,27 @@ pub(crate) async fn no_one_finds_hidden_packages(cluster: &Cluster) {
 
 /// Checks that this client cannot distinguish the hidden package from a free name, neither when it reads nor when it changes something.
 async fn assert_hidden(client: &Client, format: &str, status_of_yank: &str) {
-    let of_api = |path: &str, name: &str| format!("{path}?id={}&version=1.0.0", id(format, name));
+    let of_api =
+        |path: &str, name: &str| format!("{path}?id={}&version=1.0.0", sample_id(format, name));
     let reads = |name: &str| {
         let api = ["/api/v1/package", "/api/v1/package/history", "/api/v1/package/owners"];
         let api = api.map(|path| of_api(path, name));
-        [paths(format, name), api.to_vec()].concat()
+        [sample_paths(format, name), api.to_vec()].concat()
     };
     for (hidden, free) in reads(HIDDEN).iter().zip(reads(FREE)) {
         for method in [Method::GET, Method::HEAD] {
             let seen = client.send(method.clone(), hidden, None).await;
             assert_eq!(seen.status, 404, "{method} {hidden}: {}", seen.text());
-            let seen = without_unique_parts(&seen).replace(HIDDEN, FREE);
+            let seen = seen.without_unique_parts().replace(HIDDEN, FREE);
             let other = client.send(method.clone(), &free, None).await;
-            assert_eq!(seen, without_unique_parts(&other), "{method} {hidden}");
+            assert_eq!(seen, other.without_unique_parts(), "{method} {hidden}");
         }
     }
     let yank = async |name: &str| {
         let body = Bytes::from(json!({"yanked": true}).to_string());
         let path = of_api("/api/v1/package/version", name);
         let answer = client.send(Method::PATCH, &path, Some(body)).await;
-        without_unique_parts(&answer).replace(HIDDEN, FREE)
+        answer.without_unique_parts().replace(HIDDEN, FREE)
     };
     let refused = yank(HIDDEN).await;
     assert!(refused.starts_with(status_of_yank), "{refused}");
@@ -276,9 +119,9 @@ async fn assert_pages_hide_it(cluster: &Cluster, client: &Client, format: &str) 
     ];
     for query in ["", "?version=1.0.0", file].into_iter().chain(tabs) {
         let open = async |name: &str| {
-            let page = visitor.get(&format!("/packages/{}{query}", id(format, name))).await;
+            let page = visitor.get(&format!("/packages/{}{query}", sample_id(format, name))).await;
             assert_eq!(page.status, 404, "{query}");
-            without_unique_parts(&page).replace(HIDDEN, FREE)
+            page.without_unique_parts().replace(HIDDEN, FREE)
         };
         assert_eq!(open(HIDDEN).await, open(FREE).await, "{format} {query}");
     }
@@ -301,9 +144,9 @@ async fn versions_of_all_formats_are_yanked_and_removed_on_pages() {
     let crates = anyone.get("/search?q=format:crate").await.text();
     assert!(crates.contains("href=\"/crates/kit\""), "{crates}");
     for format in FORMATS {
-        let published = publish(&admin, format, "kit").await;
+        let published = admin.publish_sample(format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
-        let id = id(format, "kit");
+        let id = sample_id(format, "kit");
         let state = async || {
             let package = admin.get(&format!("/api/v1/package?id={id}")).await;
             let version = package.expect_ok(&id).json()["versions"][0].clone();
@@ -369,14 +212,14 @@ async fn patterns_for_crates_match_no_package() {
     let bob = publisher(&admin, "bob").await;
     for format in FORMATS {
         for (owner, name) in [(&alice, "kit"), (&bob, "kin")] {
-            let published = publish(owner, format, name).await;
+            let published = owner.publish_sample(format, name).await;
             assert!(published.status < 300, "{format}: {}", published.text());
         }
     }
     pipelines_own_packages_of_their_creator(&alice).await;
     let pipeline = json!({"login": "alice", "issuer": "gitlab", "claims": {"project_path": "acme/kit"},
         "scopes": PUBLISHER_SCOPES});
-    trust(&admin, pipeline).await;
+    admin.trust(pipeline).await;
     let job = gitlab.job_token(gitlab_job(&gitlab, "acme/kit"), &cluster.public_url);
     let others = [
         token_for(&admin, "alice", json!({})).await,
@@ -385,33 +228,34 @@ async fn patterns_for_crates_match_no_package() {
     ];
     for (place, client) in others.iter().enumerate() {
         for format in FORMATS {
-            let refused = publish(client, format, "other").await;
+            let refused = client.publish_sample(format, "other").await;
             let text = refused.text();
             assert_eq!(refused.status, 403, "{format}, client {place}: {text}");
             // They can still read.
-            let path = &paths(format, "kit")[0];
+            let path = &sample_paths(format, "kit")[0];
             client.get(path).await.expect_ok(path);
         }
     }
 
     let sees_all = async || {
-        let seen = FORMATS.map(async |format| bob.get(&paths(format, "kit")[0]).await.status);
+        let seen =
+            FORMATS.map(async |format| bob.get(&sample_paths(format, "kit")[0]).await.status);
         join_all(seen).await
     };
-    limit(&admin, "np*").await;
+    admin.hide("np*").await;
     assert_eq!(sees_all().await, [200; FORMATS.len()]);
-    limit(&admin, "*").await;
+    admin.hide("*").await;
     assert_eq!(sees_all().await, [404; FORMATS.len()]);
 }
 
 /// `owner` has published the package `kit` of each format. The patterns also match those of others.
 async fn pipelines_own_packages_of_their_creator(owner: &Client) {
-    let patterns = FORMATS.map(|format| format!("{}*", id(format, "ki")));
+    let patterns = FORMATS.map(|format| format!("{}*", sample_id(format, "ki")));
     let pipeline = json!({"login": "gitlab.acme.tools", "issuer": "gitlab", "crates": patterns,
         "claims": {"project_path": "acme/tools"}});
     let created = owner.post("/api/v1/trusts", &pipeline).await;
     let created = created.expect_ok("a pipeline").json();
-    let mut own = FORMATS.map(|format| id(format, "kit"));
+    let mut own = FORMATS.map(|format| sample_id(format, "kit"));
     own.sort();
     assert_eq!(created["owned_crates"], json!(own));
 }
@@ -460,5 +304,5 @@ async fn concurrent_npm_publishes_lose_no_version() {
     for client in &clients {
         assert_eq!(versions(client).await, VERSIONS);
     }
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }

@@ -1,41 +1,26 @@
 //! With a bucket, downloads of all formats come from the disk cache, and removed packages leave it.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_tests::{
-    Client, Cluster, Node, NpmPackage, NpmUpstream, Package, S3Server, Scratch, Setup, Upstream,
-    digest_of, wait_until,
+    Client, Cluster, FORMATS, Node, NpmPackage, NpmUpstream, Package, S3Server, Scratch, Setup,
+    Upstream, digest_of, mirrored_crate_path, npm_tarball_path, sample_id, sample_paths,
+    small_image, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 
-use super::all_formats::{FORMATS, id, paths, publish};
 use super::objects::{DOCS, SNAPSHOT, document, put, remove};
-use crate::hostile_input::files_below;
-use crate::images::small_image;
-use crate::{mirror, public};
 
 const IMAGE: &str = "acme/api";
 const CRATE: &str = "/api/v1/crates/anvils/1.0.0";
 
-/// Returns the copies in the disk cache of a node, also those that are being written, each with its checksum.
-pub(crate) fn copies(node: &Node) -> Vec<(String, PathBuf)> {
-    let mut files = BTreeSet::new();
-    files_below(&node.directory.join("cache"), &mut files);
-    let named = files.into_iter().filter_map(|file| {
-        let (checksum, _) = file.file_name()?.to_str()?.split_once('.')?;
-        (checksum.len() == 64).then(|| (checksum.to_owned(), file.clone()))
-    });
-    named.collect()
-}
-
 fn has_copy(node: &Node, content: impl AsRef<[u8]>) -> bool {
     let wanted = Checksum::of(content.as_ref()).to_string();
-    copies(node).iter().any(|(checksum, _)| *checksum == wanted)
+    node.cached_copies().iter().any(|(checksum, _)| *checksum == wanted)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -70,7 +55,7 @@ async fn downloads_come_from_the_disk_cache_until_their_removal() {
     // The cache also has records, whose names no event contains.
     let history = json!(admin.history().await).to_string();
     let files = |node: &Node| {
-        copies(node).into_iter().filter(|(checksum, _)| history.contains(checksum)).count()
+        node.cached_copies().into_iter().filter(|(checksum, _)| history.contains(checksum)).count()
     };
     assert!(files(&cluster.nodes[2]) > kept.len() + FORMATS.len());
     cluster.nodes[2].kill();
@@ -96,22 +81,22 @@ async fn fetch_public_packages(
 ) -> Vec<String> {
     let package = NpmPackage::new("left-pad", "1.0.0");
     npm.add(&package);
-    public::use_version(cluster, &package).await;
+    cluster.use_version(&package).await;
 
     crates.add(&Package::new("serde", "1.0.0"));
-    let tarball = mirror::tarball_path("serde", "1.0.0");
+    let tarball = mirrored_crate_path("serde", "1.0.0");
     let stored = cluster.admin().send(Method::HEAD, &tarball, None).await;
     stored.expect_ok("a mirrored crate");
-    vec![public::tarball_path(&package), tarball]
+    vec![npm_tarball_path(&package), tarball]
 }
 
 /// Returns the paths of their lists, files and pages.
 async fn publish_own_packages(admin: &Client) -> Vec<String> {
     let mut all = vec![format!("{CRATE}/download"), DOCS.to_owned()];
     for format in FORMATS {
-        let published = publish(admin, format, "kit").await;
+        let published = admin.publish_sample(format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
-        all.extend(paths(format, "kit"));
+        all.extend(sample_paths(format, "kit"));
     }
     let package = Package::new("anvils", "1.0.0");
     admin.publish(&package).await.expect_ok("a crate");
@@ -163,7 +148,7 @@ async fn remove_own_packages(admin: &Client) {
             "go" => "v1.0.0",
             _ => "1.0.0",
         };
-        remove(admin, &id(format, "kit"), version).await;
+        remove(admin, &sample_id(format, "kit"), version).await;
     }
     let reason = json!({"reason": "It contained a key."}).to_string();
     let removed = admin.send(Method::DELETE, CRATE, Some(reason.into())).await;
@@ -194,7 +179,7 @@ async fn old_builds_leave(cluster: &Cluster) {
     wait_until("the oldest build leaves", is_gone).await;
     assert!(has_copy(node, "build 1"));
 
-    remove(&admin, &id("maven", "nightly"), "1.0-SNAPSHOT").await;
+    remove(&admin, &sample_id("maven", "nightly"), "1.0-SNAPSHOT").await;
     deploy(SNAPSHOT_BUILDS_MAX + 1).await;
     let are_gone = async || !has_copy(node, "build 1");
     wait_until("the removed builds leave", are_gone).await;

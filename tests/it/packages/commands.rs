@@ -1,13 +1,12 @@
 //! Commands that take a package accept all formats, including crates.
 
 use cratekeeper_domain::{Format, PackageId};
-use cratekeeper_tests::{Cluster, IdentityProvider, Package, Setup, frame, older_release};
+use cratekeeper_tests::{
+    Cluster, IdentityProvider, Package, Setup, docs_archive, frame, older_release, serving_images,
+};
 use serde_json::{Value, json};
 
-use super::names::versions::published;
-use super::names::{in_each_format, publisher, trusting};
-use crate::documentation::{documentation, store};
-use crate::images::serving_images;
+use super::names::{in_each_format, trusting};
 
 /// Runs a command whose arguments contain no spaces, and returns its output.
 async fn run(cluster: &Cluster, line: &str) -> String {
@@ -36,12 +35,12 @@ async fn every_command_accepts_every_format() {
     let gitlab = IdentityProvider::start().await;
     let setup = trusting(&gitlab).set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
-    let alice = publisher(&cluster.admin(), "alice").await;
+    let alice = cluster.admin().publisher_of_everything("alice").await;
     cluster.admin().publisher("bob").await;
     let ids = in_each_format("kit");
     assert_eq!(ids.len(), Format::ALL.len());
     for id in &ids {
-        published(&alice, id, "1.0.0").await;
+        alice.must_publish(id, "1.0.0").await;
         let format = PackageId::parse(id).expect("an ID").format();
         let version = if format == Format::Go { "v1.0.0" } else { "1.0.0" };
         for (line, part) in [
@@ -116,8 +115,8 @@ async fn the_history_of_a_crate_describes_every_event() {
     let tarball = Package::new("anvils", "1.0.0").tarball();
     let imported = admin.publish_frame(frame(import.to_string().as_bytes(), &tarball)).await;
     imported.expect_ok("an import");
-    published(&admin, "anvils", "1.1.0").await;
-    let stored = store(&admin, "anvils/1.1.0", documentation(&[])).await;
+    admin.must_publish("anvils", "1.1.0").await;
+    let stored = admin.store_docs("anvils/1.1.0", docs_archive(&[])).await;
     stored.expect_ok("documentation");
     let yank = "package yank anvils 1.1.0 --message broken";
     assert_refused(&cluster, yank, "cannot keep a message").await;
@@ -156,7 +155,7 @@ async fn a_forgotten_format_removes_no_crate() {
     let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
     for id in ["shop", "image:shop", "image:platform/api", "image:cart"] {
-        published(&admin, id, "1.0.0").await;
+        admin.must_publish(id, "1.0.0").await;
     }
     for (line, advice) in [
         ("package remove shop 1.0.0", "`image:shop` for the image"),
@@ -193,7 +192,7 @@ async fn commands_about_crates_say_that_a_registry_is_too_old() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     for id in ["anvils", "image:shop"] {
-        published(&admin, id, "1.0.0").await;
+        admin.must_publish(id, "1.0.0").await;
     }
     for line in [
         "package list format:crate",

@@ -6,17 +6,12 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Client, Cluster, ImageContent, Outcome, Package, Setup, cratekeeper,
-    digest_of, wait_until_within,
+    BEFORE_FALLBACK, Client, Cluster, FORMATS, ImageContent, Outcome, Package, TestPackage,
+    cratekeeper, digest_of, docs_archive, files_below, sample_paths, serving_all_formats,
+    serving_everything, small_image, wait_until_within,
 };
 use reqwest::Method;
 use serde_json::json;
-
-use super::all_formats::{FORMATS, MANAGED_FORMATS, paths, publish, serving_all_formats, wheel};
-use crate::documentation::{documentation, store};
-use crate::hostile_input::files_below;
-use crate::images::small_image;
-use crate::snapshots::{applied, purge_beyond};
 
 const NAMES: [&str; 2] = ["kit", "tool"];
 
@@ -24,7 +19,7 @@ const NAMES: [&str; 2] = ["kit", "tool"];
 async fn publish_all(admin: &Client) {
     for format in FORMATS {
         for name in NAMES {
-            let published = publish(admin, format, name).await;
+            let published = admin.publish_sample(format, name).await;
             assert!(published.status < 300, "{format}: {}", published.text());
         }
     }
@@ -38,7 +33,7 @@ async fn publish_all(admin: &Client) {
 async fn documents(client: &Client) -> Vec<(String, Option<String>, Bytes)> {
     let mut documents = Vec::new();
     for format in FORMATS {
-        for path in NAMES.map(|name| paths(format, name)).concat() {
+        for path in NAMES.map(|name| sample_paths(format, name)).concat() {
             let answer = client.get(&path).await.expect_ok(&path);
             let etag = answer.header("etag").map(str::to_owned);
             documents.push((path, etag, answer.body));
@@ -58,25 +53,14 @@ async fn a_node_that_joins_by_snapshot_serves_the_same_packages() {
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
     publish_all(&admin).await;
-    let seen = applied(&cluster, 0).await;
+    let seen = cluster.applied(0).await;
     // The snapshot must contain more than that.
     admin.create_account("bob", "publisher").await;
-    purge_beyond(&cluster, seen).await;
+    cluster.purge_beyond(seen).await;
     cluster.add_node().start();
     cluster.wait_voters(2).await;
     let joined = documents(&cluster.admin_at(1)).await;
     assert_eq!(joined, documents(&admin).await);
-}
-
-pub(crate) fn serving_everything() -> Setup {
-    let formats = [&["image"][..], &FORMATS].concat();
-    Setup::nodes(1).set("packages.formats", formats)
-}
-
-/// Like [`serving_everything`], for nodes that run a release before 0.5.0, or its feature level.
-pub(crate) fn serving_older_formats() -> Setup {
-    let formats = [&["image"][..], &MANAGED_FORMATS].concat();
-    Setup::nodes(1).set("packages.formats", formats)
 }
 
 /// Documentation of the crate that [`publish_the_rest`] publishes.
@@ -86,7 +70,7 @@ const DOCS: &str = "/docs/anvils/1.0.0/anvils/";
 async fn publish_the_rest(admin: &Client) -> ImageContent {
     let package = Package::new("anvils", "1.0.0");
     admin.publish(&package).await.expect_ok("a crate");
-    let stored = store(admin, "anvils/1.0.0", documentation(&[])).await;
+    let stored = admin.store_docs("anvils/1.0.0", docs_archive(&[])).await;
     stored.expect_ok("documentation");
     let image = small_image(1);
     admin.image("acme/api").push("1.0", &image).await;
@@ -140,7 +124,7 @@ pub(crate) async fn a_lost_machine_gets_its_packages_back(cluster: &mut Cluster)
     cluster.nodes[0].stop().await;
     let data = cluster.nodes[0].directory.clone();
     rebuild(&data).await;
-    let restored = lose_and_restore(cluster, place).await;
+    let restored = cluster.lose_and_restore(place).await;
     assert!(!restored.contains("warning"), "{restored}");
     cluster.nodes[0].start_and_wait().await;
     let after = (documents(&admin).await, the_rest(&admin, &image).await);
@@ -153,19 +137,6 @@ async fn back_up(cluster: &Cluster, create: &[&str]) -> String {
     let outcome = Outcome::from(output.expect("the binary starts"));
     assert!(outcome.success, "{}", outcome.stderr);
     outcome.stdout
-}
-
-/// Deletes the node's data and all packages, and restores the backup. Returns what the command prints.
-pub(crate) async fn lose_and_restore(cluster: &mut Cluster, place: &str) -> String {
-    cluster.nodes[0].wipe();
-    let store = cluster.scratch.path().join("tarballs");
-    std::fs::remove_dir_all(store).expect("the test's directory is writable");
-    let config = cluster.nodes[0].config().to_owned();
-    let config = config.to_str().expect("a test's path is UTF-8");
-    let restore = ["restore", "--from", place, "--config", config];
-    let outcome = crate::backups::run(cluster, &restore).await;
-    assert!(outcome.success, "{}", outcome.stderr);
-    outcome.stdout + &outcome.stderr
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -191,7 +162,7 @@ async fn backups_contain_packages_and_name_missing_ones() {
 async fn a_lost_file_returns(cluster: &Cluster, from: &Path, place: &str) {
     let create = ["backup", "create", "--to", place];
     a_lost_file_is_named(cluster, &create).await;
-    let (packages, store) = (from.join("packages"), cluster.scratch.path().join("tarballs"));
+    let (packages, store) = (from.join("packages"), cluster.store());
     let copy = wheel_in(&packages).expect("the backup has it");
     let name = copy.strip_prefix(&packages).expect("it is in the backup");
     std::fs::copy(&copy, store.join(name)).expect("it is writable");
@@ -201,9 +172,9 @@ async fn a_lost_file_returns(cluster: &Cluster, from: &Path, place: &str) {
 
 /// The backup names the file, and gets all others.
 async fn a_corrupt_file_does_not_stop_a_backup(cluster: &Cluster, place: &str) {
-    let intact = wheel("kit").bytes();
+    let intact = TestPackage::sample("pypi", "kit").wheel().bytes();
     let checksum = Checksum::of(&intact).to_string();
-    let file = wheel_in(&cluster.scratch.path().join("tarballs")).expect("it is stored");
+    let file = wheel_in(&cluster.store()).expect("it is stored");
     std::fs::write(&file, vec![0; intact.len()]).expect("it is writable");
     for command in [&["backup", "create", "--to", place][..], &["backup", "verify", place]] {
         let outcome = crate::backups::run(cluster, command).await;
@@ -240,7 +211,7 @@ async fn a_backup_without_packages_is_no_surprise(cluster: &mut Cluster, place: 
     std::fs::remove_dir_all(packages).expect("the backup has packages");
     cluster.command(&["backup", "verify", place]).await;
     cluster.nodes[0].stop().await;
-    let restored = lose_and_restore(cluster, place).await;
+    let restored = cluster.lose_and_restore(place).await;
     assert!(restored.contains("package files are missing"), "{restored}");
     cluster.nodes[0].start_and_wait().await;
     wait_until_within("the cluster reports it", BEFORE_FALLBACK, async || {
@@ -253,7 +224,8 @@ async fn a_backup_without_packages_is_no_surprise(cluster: &mut Cluster, place: 
 
 /// Finds the object with the wheel of the Python package `kit` in a store.
 fn wheel_in(store: &Path) -> Option<PathBuf> {
-    let (content, mut objects) = (wheel("kit").bytes(), BTreeSet::new());
+    let (content, mut objects) =
+        (TestPackage::sample("pypi", "kit").wheel().bytes(), BTreeSet::new());
     files_below(&store.join("images"), &mut objects);
     let is_wheel = |file: &PathBuf| std::fs::read(file).is_ok_and(|it| it == content);
     objects.into_iter().find(is_wheel)
@@ -261,8 +233,8 @@ fn wheel_in(store: &Path) -> Option<PathBuf> {
 
 /// Deletes a file of the Python package `kit`. The command must fail because of that. Returns its output.
 pub(crate) async fn a_lost_file_is_named(cluster: &Cluster, command: &[&str]) -> String {
-    let lost = Checksum::of(&wheel("kit").bytes()).to_string();
-    if let Some(file) = wheel_in(&cluster.scratch.path().join("tarballs")) {
+    let lost = Checksum::of(&TestPackage::sample("pypi", "kit").wheel().bytes()).to_string();
+    if let Some(file) = wheel_in(&cluster.store()) {
         std::fs::remove_file(file).expect("the test's directory is writable");
     }
     let outcome = crate::backups::run(cluster, command).await;

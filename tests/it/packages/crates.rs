@@ -1,10 +1,8 @@
 //! The calls about packages accept crates, and agree with the calls about crates and with the index. `access_matrix.rs` tests who may use them.
 
-use cratekeeper_tests::{Answer, Client, Cluster, Package};
+use cratekeeper_tests::{Answer, Client, Cluster, Package, serving_all_formats};
 use reqwest::Method;
 use serde_json::{Value, json};
-
-use super::all_formats::{publish, serving_all_formats};
 
 const NAME: &str = "Anvil-Kit";
 /// Another spelling of the name.
@@ -172,7 +170,7 @@ async fn a_crate_has_the_same_owners_and_history_as_a_package() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_list_of_packages_has_crates_only_on_request() {
     let (cluster, alice) = start().await;
-    let published = publish(&cluster.admin(), "npm", "anvil").await;
+    let published = cluster.admin().publish_sample("npm", "anvil").await;
     assert!(published.status < 300, "{}", published.text());
     for (query, expected) in [
         ("", &["npm:@acme/anvil"][..]),

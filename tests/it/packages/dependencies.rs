@@ -1,18 +1,20 @@
 //! What packages need, which packages need them, and their files, on their pages.
 
-use cratekeeper_tests::{Client, NpmPackage, NpmUpstream, Visitor};
+use cratekeeper_tests::{
+    Client, MANAGED_FORMATS, NpmPackage, NpmUpstream, TestPackage, Visitor, mirroring_npm,
+    sample_id, serving_all_formats,
+};
 use serde_json::json;
 
-use super::all_formats::{
-    MANAGED_FORMATS, id, limit, publish, publish_needing, publisher, serving_all_formats,
-};
-use crate::public::mirroring_npm;
+use super::all_formats::publisher;
 
 /// Publishes `kit`, and `app`, which needs it.
 async fn publish_both(client: &Client, format: &str) {
     for published in [
-        publish(client, format, "kit").await,
-        publish_needing(client, format, "app", Some("kit")).await,
+        client.publish_sample(format, "kit").await,
+        client
+            .publish(&TestPackage::sample(format, "app").needs(TestPackage::sample(format, "kit")))
+            .await,
     ] {
         assert!(published.status < 300, "{format}: {}", published.text());
     }
@@ -33,7 +35,7 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
     let [alices, bobs] = [&alice, &bob].map(|it| visitor.with_token(it.token()));
     for format in MANAGED_FORMATS {
         publish_both(&alice, format).await;
-        let (kit, app) = (id(format, "kit"), id(format, "app"));
+        let (kit, app) = (sample_id(format, "kit"), sample_id(format, "app"));
         let link = |id: &str| format!("<a class=\"name\" href=\"/packages/{id}\">");
         let (_, name) = kit.split_once(':').expect("an ID");
         let sees = async |visitor: &Visitor| {
@@ -45,22 +47,22 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
         assert_eq!(sees(&bobs).await, (true, true), "{format}");
         let needed = open(&bobs, &kit, "dependents").await;
         assert!(needed.contains(">the newest<"), "{format}: {needed}");
-        limit(&admin, &app).await;
+        admin.hide(&app).await;
         let needed = open(&bobs, &kit, "dependents").await;
         assert!(!needed.contains(&app), "{format}: {needed}");
         assert_eq!(sees(&alices).await, (true, true), "{format}");
         let opened = admin.delete(&format!("/api/v1/limits/{app}")).await;
         opened.expect_ok("no limit");
-        limit(&admin, &kit).await;
+        admin.hide(&kit).await;
         let needs = open(&bobs, &app, "dependencies").await;
         // The name is part of the public package, but nothing says that it exists here.
         assert!(needs.contains(name) && !needs.contains(&kit), "{format}: {needs}");
     }
     // Only the newest version counts, also after the page was opened.
     let current = NpmPackage::new("@acme/app", "1.1.0");
-    let published = alice.publish_npm(&current).await;
+    let published = alice.publish(&current).await;
     published.expect_ok("a version without dependencies");
-    let needed = open(&alices, &id("npm", "kit"), "dependents").await;
+    let needed = open(&alices, &sample_id("npm", "kit"), "dependents").await;
     assert!(needed.contains("No npm package"), "{needed}");
     pages_say_who_uses_old_versions(&admin, &alice, [&alices, &bobs]).await;
 }
@@ -75,7 +77,7 @@ async fn public_dependencies_link_to_the_mirror() {
     let needs =
         json!({"pad": "^1", "fork": "github:acme/fork", "@other/secret": "^1", "@acme/gone": "^1"});
     let app = NpmPackage::new("@acme/app", "1.0.0").field("dependencies", needs);
-    bob.publish_npm(&app).await.expect_ok("a package");
+    bob.publish(&app).await.expect_ok("a package");
     let visitor = Visitor::new(&cluster.public_url).with_token(bob.token());
     let links = async || {
         let page = open(&visitor, "npm:@acme/app", "dependencies").await;
@@ -85,8 +87,8 @@ async fn public_dependencies_link_to_the_mirror() {
     assert_eq!(links().await, [true, true, false, false]);
     // A link that disappears would reveal the hidden package.
     let secret = NpmPackage::new("@other/secret", "1.0.0");
-    admin.publish_npm(&secret).await.expect_ok("a package");
-    limit(&admin, "npm:@other/secret").await;
+    admin.publish(&secret).await.expect_ok("a package");
+    admin.hide("npm:@other/secret").await;
     assert_eq!(links().await, [true, true, false, false]);
 }
 
@@ -103,9 +105,9 @@ async fn pages_say_who_uses_old_versions(
         package.field("dependencies", json!({"@acme/ui": range}))
     });
     for package in ui.iter().chain(&users) {
-        alice.publish_npm(package).await.expect_ok(&package.version);
+        alice.publish(package).await.expect_ok(&package.version);
     }
-    limit(admin, "npm:@acme/secret").await;
+    admin.hide("npm:@acme/secret").await;
     for (visitor, behind, sees_all) in [(alices, "2 of 4", true), (bobs, "1 of 3", false)] {
         for tab in ["", "dependents", "dependents&show=behind"] {
             let page = open(visitor, "npm:@acme/ui", tab).await;
@@ -133,7 +135,7 @@ async fn files_can_be_downloaded_on_pages() {
     let first = NpmPackage::new("@acme/ui", "1.0.0").field("dependencies", json!({"old": "1"}));
     let second = NpmPackage::new("@acme/ui", "1.1.0").field("engines", json!({"node": ">=20"}));
     for package in [&first, &second] {
-        admin.publish_npm(package).await.expect_ok(&package.version);
+        admin.publish(package).await.expect_ok(&package.version);
     }
     let anyone = Visitor::new(&cluster.public_url);
     let visitor = anyone.with_token(&cluster.admin_token);

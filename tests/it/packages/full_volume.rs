@@ -4,12 +4,13 @@ use std::convert::Infallible;
 
 use bytes::Bytes;
 use cratekeeper_tests::lab::{SmallDisk, is_available};
-use cratekeeper_tests::{Client, Cluster, FileServer, Package, Setup, frame, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, FORMATS, FileServer, Package, Setup, frame, sample_id, sample_paths,
+    small_image, wait_until,
+};
 use futures::stream;
 use reqwest::{Body, Method};
 
-use super::all_formats::{FORMATS, id, paths, publish};
-use crate::images::small_image;
 use crate::plain_files::get;
 
 const MIB: usize = 1 << 20;
@@ -39,7 +40,7 @@ async fn a_nearly_full_volume_refuses_only_uploads() {
     large_uploads_leave_nothing(&cluster, &disk).await;
     admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a small crate");
     for format in FORMATS {
-        assert!(publish(&admin, format, "kit").await.status < 300, "{format}");
+        assert!(admin.publish_sample(format, "kit").await.status < 300, "{format}");
     }
     let image = admin.image("acme/kit");
     image.push("1", &small_image(1)).await;
@@ -62,7 +63,7 @@ async fn a_nearly_full_volume_refuses_only_uploads() {
     cluster.command(&["package", "remove", "anvils", "1.0.0"]).await;
     for (format, version) in FORMATS.iter().zip(["1.0.0", "1.0", "1.0", "v1.0.0", "1.0.0", "1.0.0"])
     {
-        cluster.command(&["package", "remove", &id(format, "kit"), version]).await;
+        cluster.command(&["package", "remove", &sample_id(format, "kit"), version]).await;
     }
     cluster.nodes[0].kill();
 }
@@ -110,7 +111,7 @@ async fn uploads_can_use_the_space_above_the_reserve(admin: &Client) {
 async fn downloads_work(admin: &Client) {
     admin.download("anvils", "1.0.0").await.expect_ok("a crate");
     admin.image("acme/kit").assert_has("1", &small_image(1)).await;
-    for path in FORMATS.iter().flat_map(|format| paths(format, "kit")) {
+    for path in FORMATS.iter().flat_map(|format| sample_paths(format, "kit")) {
         admin.get(&path).await.expect_ok(&path);
     }
 

@@ -1,17 +1,13 @@
 //! Search and other lists cost the same however long the past of a package is, and still show each change at once.
 
 use cratekeeper_tests::{
-    Client, Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Visitor,
-    wait_until,
+    Client, Cluster, FORMATS, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package,
+    Visitor, cyclonedx, mirroring_npm, sample_id, serving_all_formats, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::all_formats::{FORMATS, id, serving_all_formats};
-use super::names::versions::published;
 use super::rows::Work;
-use crate::audit::cyclonedx;
-use crate::public::{mirroring_npm, set_rules, use_version};
 
 /// Number of versions that make a package large.
 const VERSIONS: usize = 12;
@@ -43,7 +39,7 @@ async fn lists_read_only_what_they_show() {
 
 async fn add_version(admin: &Client, name: &str, minor: usize) {
     for format in FORMATS {
-        published(admin, &id(format, name), &format!("1.{minor}.0")).await;
+        admin.must_publish(&sample_id(format, name), &format!("1.{minor}.0")).await;
     }
 }
 
@@ -83,17 +79,17 @@ async fn yank(admin: &Client, id: &str, version: &str, yanked: bool) {
 async fn releases_come_before_later_versions(admin: &Client) {
     let commit = "1.9.1-0.20261222101501-abcdef123451";
     for (format, v, unfinished) in [("maven", "", "2.0-SNAPSHOT"), ("go", "v", commit)] {
-        let package = id(format, "steps");
+        let package = sample_id(format, "steps");
         let shows = async |version: &str| {
             let path = format!("/api/v1/packages?q=steps+format:{format}");
             let found = admin.get(&path).await.expect_ok(&path).json();
             assert_eq!(found["packages"][0]["newest_version"], format!("{v}{version}"));
         };
         for version in ["1.0.0", "1.2.0", "1.3.0", "1.1.0"] {
-            published(admin, &package, version).await;
+            admin.must_publish(&package, version).await;
             shows(version).await;
         }
-        published(admin, &package, unfinished).await;
+        admin.must_publish(&package, unfinished).await;
         shows("1.1.0").await;
 
         for (version, yanked, left) in [
@@ -116,8 +112,8 @@ async fn npm_shows_the_tag_or_the_highest_version(admin: &Client) {
         let document = admin.get("/npm/@acme%2flarge").await.json();
         assert_eq!(document["dist-tags"]["latest"], version);
     };
-    let package = id("npm", "large");
-    published(admin, &package, "2.0.0").await;
+    let package = sample_id("npm", "large");
+    admin.must_publish(&package, "2.0.0").await;
     shows("2.0.0").await;
 
     let tag = "/npm/-/package/@acme%2flarge/dist-tags/latest";
@@ -194,7 +190,7 @@ async fn lists_follow_the_files_and_rules_of_public_packages() {
     let search = async || admin.get("/search?q=left-pad").await.text();
 
     for (earlier, package) in packages.iter().enumerate() {
-        use_version(&cluster, package).await;
+        cluster.use_version(package).await;
         let is_listed = async || {
             let cached = admin.get("/api/v1/upstreams/packages").await.json();
             cached["packages"][0]["files"] == earlier + 1 && search().await.contains("1.3.0")
@@ -204,9 +200,9 @@ async fn lists_follow_the_files_and_rules_of_public_packages() {
     }
 
     let rules = json!([{"name": "no padding", "deny": {"package": "npm:left-*"}}]);
-    set_rules(&admin, rules).await;
+    admin.set_rules(rules).await;
     let denied = search().await;
     assert!(denied.contains("some versions blocked") && !denied.contains("1.3.0"), "{denied}");
-    set_rules(&admin, json!([])).await;
+    admin.set_rules(json!([])).await;
     assert!(!search().await.contains("blocked"));
 }

@@ -6,8 +6,8 @@ mod recorded;
 use std::fs;
 
 use cratekeeper_tests::{
-    Answer, Client, Cluster, MavenRepository, NO_TOKEN, PUBLISHER_SCOPES, Scratch, Setup, Visitor,
-    figure, wait_for,
+    Answer, Client, Cluster, MavenRepository, NO_TOKEN, Scratch, Visitor, figure, serving_maven,
+    wait_for,
 };
 use futures::future::join_all;
 use reqwest::Method;
@@ -17,20 +17,6 @@ use recorded::{Deployment, GRADLE, KIT, MAVEN_3, MAVEN_3_SNAPSHOT, MAVEN_4, SBT_
 
 /// Versions that are deployed while the leader is killed.
 const VERSIONS: usize = 50;
-
-pub(crate) fn serving_maven(nodes: usize) -> Setup {
-    Setup::nodes(nodes).set("packages.formats", vec!["maven"])
-}
-
-/// Creates a publisher with a token for artifacts of `com.acme`.
-async fn publisher(cluster: &Cluster, login: &str) -> Client {
-    let admin = cluster.admin();
-    admin.publisher(login).await;
-    let token =
-        json!({"name": "maven", "scopes": PUBLISHER_SCOPES, "crates": ["maven:com.acme:*"]});
-    let (_, token) = admin.create_token(login, &token).await;
-    admin.with_token(&token)
-}
 
 async fn get(client: &Client, path: &str) -> Answer {
     client.get(&format!("{KIT}/{path}")).await
@@ -60,7 +46,7 @@ async fn versions(client: &Client) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn identical_deployments_can_be_repeated() {
     let cluster = serving_maven(1).start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["maven:com.acme:*"]).await;
     for (version, requests) in [("1.10", MAVEN_3), ("1.9", MAVEN_4), ("2.0-rc1", GRADLE)] {
         let first = Deployment::release(version);
         first.send(&alice, requests).await;
@@ -82,7 +68,7 @@ async fn identical_deployments_can_be_repeated() {
 #[tokio::test(flavor = "multi_thread")]
 async fn builds_of_a_snapshot_replace_each_other() {
     let cluster = serving_maven(1).start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["maven:com.acme:*"]).await;
     let version = "1.1-SNAPSHOT";
     let build = |build: &str| Deployment {
         version: version.to_owned(),
@@ -148,7 +134,7 @@ async fn builds_of_a_snapshot_replace_each_other() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_retried_upload_does_not_mix_two_deployments() {
     let cluster = serving_maven(1).start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["maven:com.acme:*"]).await;
     let pom = Deployment::release("1-SNAPSHOT").pom();
     for (ending, content) in
         [("pom", &*pom), ("jar", "first"), ("jar", "first"), ("pom", &pom), ("jar", "second")]
@@ -165,7 +151,7 @@ async fn a_retried_upload_does_not_mix_two_deployments() {
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_recommend_a_version_that_their_repository_has() {
     let cluster = serving_maven(1).start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["maven:com.acme:*"]).await;
     let visitor = Visitor::new(&cluster.public_url);
     for (published, recommended, repository) in [
         ("1.0-SNAPSHOT", "1.0-SNAPSHOT", "/maven/"),
@@ -228,7 +214,7 @@ async fn each_repository_has_its_versions(alice: &Client, snapshot: &str, file: 
 #[tokio::test(flavor = "multi_thread")]
 async fn hashes_belong_to_what_they_describe() {
     let cluster = serving_maven(1).start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["maven:com.acme:*"]).await;
     let release = Deployment::release("1.0");
     release.send(&alice, GRADLE).await;
     for path in ["1.0/kit-1.0.jar", "1.0/kit-1.0.pom", "maven-metadata.xml"] {
@@ -266,7 +252,7 @@ async fn hashes_belong_to_what_they_describe() {
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_plugins_signatures_and_hashes_can_be_deployed() {
     let cluster = serving_maven(1).start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["maven:com.acme:*"]).await;
     for (version, agent) in [("1.0", "Apache-Maven/3.8.7"), ("1.1", "Gradle/8.5")] {
         let mark = "<!-- do_not_remove: published-with-gradle-metadata --></project>";
         let pom = Deployment::release(version).pom();
@@ -392,7 +378,7 @@ async fn private_artifacts_never_come_from_the_public_repository() {
         .set("registry.read_access", "authenticated")
         .set("packages.maven_fallback", public.url());
     let cluster = setup.start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["maven:com.acme:*"]).await;
     Deployment::release("1.0").send(&alice, MAVEN_3).await;
     hide_names(&cluster).await;
     give_names_back(&cluster).await;
@@ -465,8 +451,8 @@ async fn give_names_back(cluster: &Cluster) {
 async fn clients_without_a_token_are_asked_for_one() {
     let setup = serving_maven(1).set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
-    let alice = publisher(&cluster, "alice").await;
-    let bob = publisher(&cluster, "bob").await;
+    let alice = cluster.admin().publisher_of("alice", &["maven:com.acme:*"]).await;
+    let bob = cluster.admin().publisher_of("bob", &["maven:com.acme:*"]).await;
     Deployment::release("1.0").send(&alice, MAVEN_3).await;
     let hidden = format!("{KIT}/1.0/kit-1.0.jar");
     let vacant = "/maven/com/acme/vacant/1.0/vacant-1.0.jar";
@@ -492,7 +478,7 @@ async fn clients_without_a_token_are_asked_for_one() {
 #[tokio::test(flavor = "multi_thread")]
 async fn lock_files_survive_a_yank() {
     let cluster = serving_maven(1).start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["maven:com.acme:*"]).await;
     for version in ["1.0", "1.1"] {
         Deployment::release(version).send(&alice, MAVEN_3).await;
     }
@@ -511,7 +497,7 @@ async fn lock_files_survive_a_yank() {
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_publishes_lose_no_version() {
     let mut cluster = serving_maven(3).quick_elections().start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["maven:com.acme:*"]).await;
     let clients: Vec<Client> =
         cluster.nodes.iter().map(|node| node.client(alice.token())).collect();
     let deployments = (0..VERSIONS).map(|number| {

@@ -6,18 +6,15 @@ mod real_clients;
 mod upgrades;
 pub(crate) mod versions;
 
-use cratekeeper_domain::Feature;
 use cratekeeper_tests::{
-    Client, Cluster, IdentityProvider, PUBLISHER_SCOPES, PypiFeatures, PypiUpstream, Setup, Visitor,
+    Client, Cluster, FORMATS, IdentityProvider, PUBLISHER_SCOPES, PypiFeatures, PypiUpstream,
+    Setup, Visitor, gitlab_job, sample_id, serving_all_formats,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::all_formats::{FORMATS, id, limit, serving_all_formats};
 use super::python::with_public_index;
-use crate::images::{assert_explained, token_for};
-use crate::trusted_jobs::{gitlab_job, trust};
-use versions::{publish, published, refused};
+use versions::refused;
 
 /// The account of the pipeline in these tests.
 const PIPELINE: &str = "gitlab.acme.kit";
@@ -32,20 +29,8 @@ pub(crate) fn trusting(gitlab: &IdentityProvider) -> Setup {
 /// Returns an ID or a pattern of the company for each format, including crates and images.
 pub(super) fn in_each_format(name: &str) -> Vec<String> {
     let others = [format!("acme-{name}"), format!("image:acme/{name}")];
-    let ids = FORMATS.map(|format| id(format, name));
+    let ids = FORMATS.map(|format| sample_id(format, name));
     ids.into_iter().chain(others).collect()
-}
-
-/// Creates a publisher with a token for everything.
-pub(crate) async fn publisher(admin: &Client, login: &str) -> Client {
-    admin.publisher(login).await;
-    let mut all = vec!["*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*"];
-    // Some tests run an older release.
-    let level = admin.cluster().await["feature_level"].as_u64();
-    if level >= Some(Feature::PLAIN_FILES.level.into()) {
-        all.push("file:*");
-    }
-    token_for(admin, login, &all).await
 }
 
 /// Creates a team whose only member is alice.
@@ -70,7 +55,7 @@ pub(crate) async fn trusted_job(
 ) -> Client {
     let pipeline = json!({"issuer": "gitlab", "claims": {"project_path": "acme/kit"},
         "login": PIPELINE, "scopes": PUBLISHER_SCOPES, "crates": patterns});
-    trust(person, pipeline).await;
+    person.trust(pipeline).await;
     person.with_token(&gitlab.job_token(gitlab_job(gitlab, "acme/kit"), &cluster.public_url))
 }
 
@@ -92,13 +77,13 @@ async fn owners(client: &Client, id: &str) -> String {
 async fn other_spellings_belong_to_the_same_owners() {
     let cluster = serving_all_formats(1).start().await;
     claims_ignore_spelling(&cluster).await;
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }
 
 pub(crate) async fn claims_ignore_spelling(cluster: &Cluster) {
     let admin = cluster.admin();
-    let alice = publisher(&admin, "alice").await;
-    let bob = publisher(&admin, "bob").await;
+    let alice = admin.publisher_of_everything("alice").await;
+    let bob = admin.publisher_of_everything("bob").await;
     team_of_alice(cluster, "shop").await;
     for (namespace, other) in [
         ("maven:com.acme.shop", "maven:com.acme.Shop:cart"),
@@ -106,7 +91,7 @@ pub(crate) async fn claims_ignore_spelling(cluster: &Cluster) {
         ("gem:acme_shop_*", "gem:acme-Shop_cart"),
     ] {
         claim(&admin, namespace, "team:shop").await;
-        let answer = publish(&bob, other, "1.0.0").await;
+        let answer = bob.publish_version(other, "1.0.0").await;
         let text = answer.text();
         assert!(
             answer.status == 403 && text.contains("belongs to the team `shop`"),
@@ -119,7 +104,7 @@ pub(crate) async fn claims_ignore_spelling(cluster: &Cluster) {
         ("gem:Acme_Tool", "gem:acme-tool"),
         ("file:acme/tool", "file:Acme/Tool"),
     ] {
-        published(&alice, first, "1.0.0").await;
+        alice.must_publish(first, "1.0.0").await;
         refused(&bob, other, 409, "use that spelling").await;
     }
 }
@@ -135,7 +120,7 @@ async fn only_names_that_are_not_ours_lead_to_the_public_index() {
 async fn reading_limits_hide_all_spellings() {
     let cluster = serving_all_formats(1).set("registry.read_access", "authenticated").start().await;
     let admin = cluster.admin();
-    let bob = publisher(&admin, "bob").await;
+    let bob = admin.publisher_of_everything("bob").await;
     for (pattern, package) in [
         ("gem:secret_*", "gem:secret-keys"),
         ("npm:secret_*", "npm:secret-keys"),
@@ -143,10 +128,10 @@ async fn reading_limits_hide_all_spellings() {
         ("go:example.com/secret/*", "go:example.com/Secret/keys"),
     ] {
         claim(&admin, pattern, "company").await;
-        published(&admin, package, "1.0.0").await;
+        admin.must_publish(package, "1.0.0").await;
         let path = format!("/api/v1/package/owners?id={package}");
         bob.get(&path).await.expect_ok(package);
-        limit(&admin, pattern).await;
+        admin.hide(pattern).await;
         assert_eq!(bob.get(&path).await.status, 404, "{package}");
     }
 }
@@ -159,14 +144,14 @@ async fn hidden_names_in_a_namespace_are_only_taken() {
         .set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
     let admin = cluster.admin();
-    let bob = publisher(&admin, "bob").await;
+    let bob = admin.publisher_of_everything("bob").await;
     for (hidden, other) in [
         ("pypi:acme-lagoon", "pypi:Acme_Lagoon"),
         ("gem:Acme_Lagoon", "gem:acme-lagoon"),
         ("go:example.com/acme/lagoon", "go:example.com/acme/lagoon/a"),
     ] {
-        published(&admin, hidden, "1.0.0").await;
-        limit(&admin, hidden).await;
+        admin.must_publish(hidden, "1.0.0").await;
+        admin.hide(hidden).await;
         refused(&bob, other, 409, "is already taken").await;
     }
     for path in ["/pypi/simple/acme-lagoon/", "/pypi/simple/acme-vacant/"] {
@@ -177,14 +162,14 @@ async fn hidden_names_in_a_namespace_are_only_taken() {
 
 pub(crate) async fn removals_do_not_redirect_clients(cluster: &Cluster) {
     let admin = cluster.admin();
-    let carol = publisher(&admin, "carol").await;
+    let carol = admin.publisher_of_everything("carol").await;
     let package = "pypi:requests";
     // Unlike a client, it follows no redirect.
     let visitor = Visitor::new(&cluster.public_url);
     let status = async || visitor.get("/pypi/simple/requests/").await.status;
     refused(&carol, package, 403, "namespace claim pypi:requests").await;
     assert_eq!(status().await, 302);
-    published(&admin, package, "1.0.0").await;
+    admin.must_publish(package, "1.0.0").await;
     let give_back = ["namespace", "claim", package, "--public"];
     for change in ["unyank", "yank"] {
         cluster.command(&["package", change, package, "1.0.0"]).await;
@@ -214,29 +199,29 @@ async fn modules_below_a_module_belong_to_its_owners() {
 
 pub(crate) async fn only_owners_create_modules_below(cluster: &Cluster) {
     let admin = cluster.admin();
-    let alice = publisher(&admin, "alice").await;
-    let bob = publisher(&admin, "bob").await;
+    let alice = admin.publisher_of_everything("alice").await;
+    let bob = admin.publisher_of_everything("bob").await;
     // Only the first one is in a namespace of the company.
     let (web, tool) = ("go:example.com/acme/web", "go:example.net/tool");
     refused(&alice, tool, 403, "namespace claim go:example.net/tool").await;
     claim(&admin, tool, "company").await;
     for module in [web, tool] {
-        published(&alice, module, "1.0.0").await;
+        alice.must_publish(module, "1.0.0").await;
         for (rest, version) in [("auth", "1.0.0"), ("v2", "2.0.0")] {
             let below = format!("{module}/{rest}");
-            let answer = publish(&bob, &below, version).await;
+            let answer = bob.publish_version(&below, version).await;
             assert_eq!(answer.status, 403, "{below}: {}", answer.text());
             assert!(answer.text().contains("owned by alice"), "{below}");
-            published(&alice, &below, version).await;
+            alice.must_publish(&below, version).await;
         }
     }
-    published(&bob, "go:example.com/acme/website", "1.0.0").await;
+    bob.must_publish("go:example.com/acme/website", "1.0.0").await;
 
     cluster.command(&["owner", "add", web, "bob"]).await;
     let next = "go:example.com/acme/web/v3";
-    published(&bob, next, "3.0.0").await;
+    bob.must_publish(next, "3.0.0").await;
     assert_eq!(owners(&admin, next).await, "alice bob");
-    assert_explained(cluster).await;
+    cluster.assert_explained().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -244,7 +229,7 @@ async fn go_is_not_sent_elsewhere_for_a_removed_version() {
     let cluster = serving_all_formats(1).start().await;
     let admin = cluster.admin();
     let module = "go:example.net/uuid";
-    published(&admin, module, "1.0.0").await;
+    admin.must_publish(module, "1.0.0").await;
     let statuses = async || {
         let mut statuses = Vec::new();
         for file in ["list", "v1.0.0.info", "v1.0.0.mod", "v1.0.0.zip"] {
@@ -263,11 +248,11 @@ async fn go_is_not_sent_elsewhere_for_a_removed_version() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_claim_counts_for_the_next_publish() {
     let mut cluster = serving_all_formats(3).quick_elections().start().await;
-    let alice = publisher(&cluster.admin(), "alice").await;
-    let bob = publisher(&cluster.admin(), "bob").await;
+    let alice = cluster.admin().publisher_of_everything("alice").await;
+    let bob = cluster.admin().publisher_of_everything("bob").await;
     team_of_alice(&cluster, "shop").await;
     let old = "maven:com.acme:old";
-    published(&bob, old, "1.0.0").await;
+    bob.must_publish(old, "1.0.0").await;
 
     // One claim is the last change of the leader, and the other one waits for the next leader.
     let leader = cluster.leader().await;
@@ -287,14 +272,14 @@ async fn a_claim_counts_for_the_next_publish() {
         }
     }
 
-    published(&bob, old, "1.1.0").await;
-    published(&alice, old, "1.2.0").await;
+    bob.must_publish(old, "1.1.0").await;
+    alice.must_publish(old, "1.2.0").await;
     assert_eq!(owners(&alice, old).await, "bob team:shop");
     for id in new {
-        published(&alice, id, "1.0.0").await;
+        alice.must_publish(id, "1.0.0").await;
         assert_eq!(owners(&alice, id).await, "team:shop");
     }
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -302,9 +287,9 @@ async fn pipelines_publish_what_their_prefix_matches() {
     let gitlab = IdentityProvider::start().await;
     let cluster = trusting(&gitlab).start().await;
     let admin = cluster.admin();
-    let alice = publisher(&admin, "alice").await;
+    let alice = admin.publisher_of_everything("alice").await;
     for id in in_each_format("known") {
-        published(&alice, &id, "1.0.0").await;
+        alice.must_publish(&id, "1.0.0").await;
     }
     team_of_alice(&cluster, "shop").await;
     for pattern in in_each_format("shop*") {
@@ -314,7 +299,7 @@ async fn pipelines_publish_what_their_prefix_matches() {
     let (with_alice, with_team) = (format!("alice {PIPELINE}"), format!("{PIPELINE} team:shop"));
     for (name, expected) in [("known", &with_alice), ("new", &with_alice), ("shop", &with_team)] {
         for id in in_each_format(name) {
-            published(&job, &id, "1.1.0").await;
+            job.must_publish(&id, "1.1.0").await;
             assert_eq!(owners(&alice, &id).await, *expected, "{id}");
         }
     }
@@ -324,25 +309,25 @@ async fn pipelines_publish_what_their_prefix_matches() {
     for id in in_each_format("shopping") {
         refused(&job, &id, 403, "belongs to the team `shop`").await;
     }
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_token_publishes_below_a_module_that_requires_pipelines() {
     let gitlab = IdentityProvider::start().await;
     let cluster = trusting(&gitlab).start().await;
-    let alice = publisher(&cluster.admin(), "alice").await;
+    let alice = cluster.admin().publisher_of_everything("alice").await;
     let (web, auth) = ("go:example.com/acme/web", "go:example.com/acme/web/auth");
-    published(&alice, web, "1.0.0").await;
+    alice.must_publish(web, "1.0.0").await;
     let job = trusted_job(&cluster, &gitlab, &alice, &[format!("{web}*")]).await;
     cluster.command(&["trust", "require", web]).await;
 
     refused(&alice, auth, 403, "which only pipelines can publish").await;
-    published(&job, auth, "1.0.0").await;
-    let next = publish(&alice, auth, "1.1.0").await;
+    job.must_publish(auth, "1.0.0").await;
+    let next = alice.publish_version(auth, "1.1.0").await;
     assert_eq!(next.status, 403, "{}", next.text());
-    published(&job, auth, "1.1.0").await;
-    assert_explained(&cluster).await;
+    job.must_publish(auth, "1.1.0").await;
+    cluster.assert_explained().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -356,13 +341,13 @@ pub(crate) async fn jobs_create_only_what_their_patterns_match(
     cluster: &Cluster,
     gitlab: &IdentityProvider,
 ) {
-    let alice = publisher(&cluster.admin(), "alice").await;
+    let alice = cluster.admin().publisher_of_everything("alice").await;
     let job = trusted_job(cluster, gitlab, &alice, &in_each_format("kit*")).await;
     for id in in_each_format("other") {
-        let status = publish(&job, &id, "1.0.0").await.status;
+        let status = job.publish_version(&id, "1.0.0").await.status;
         assert_eq!(status, 403, "a job creates {id}, outside its patterns");
     }
     for id in in_each_format("kits") {
-        published(&job, &id, "1.0.0").await;
+        job.must_publish(&id, "1.0.0").await;
     }
 }

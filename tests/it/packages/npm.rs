@@ -5,14 +5,12 @@ mod requests;
 
 use cratekeeper_domain::limits::MARKS_PER_REQUEST_MAX;
 use cratekeeper_tests::{
-    Client, ClientNetwork, Cluster, NpmPackage, NpmUpstream, PUBLISHER_SCOPES, PackageUser, Setup,
-    pages,
+    Client, ClientNetwork, Cluster, NpmPackage, NpmUpstream, PackageUser, mirroring_npm, pages,
+    serving_npm,
 };
 use futures::{StreamExt, stream};
 use reqwest::Method;
 use serde_json::json;
-
-use crate::public::mirroring_npm;
 
 const GUIDE: &str = "docs/npm.md";
 /// The reason why the tests of the documentation do not run a block.
@@ -30,10 +28,6 @@ echo "$TOKEN" >&3
 wait $!
 "#;
 
-pub(crate) fn serving_npm(nodes: usize) -> Setup {
-    Setup::nodes(nodes).set("packages.formats", vec!["npm"])
-}
-
 /// Returns the blocks of commands in the guide that the tests of the documentation do not run for this reason.
 fn commands_of_guide(cluster: &Cluster, reason: &str) -> Vec<String> {
     let page = pages().into_iter().find(|page| page.path == GUIDE);
@@ -47,15 +41,6 @@ fn for_cluster(cluster: &Cluster, text: &str) -> String {
     let url = &cluster.public_url;
     text.replace("https://crates.example.com", url)
         .replace("//crates.example.com", url.trim_start_matches("http:"))
-}
-
-/// Creates a publisher with a token for packages of `@acme`.
-async fn publisher(cluster: &Cluster, login: &str) -> Client {
-    let admin = cluster.admin();
-    admin.publisher(login).await;
-    let token = json!({"name": "npm", "scopes": PUBLISHER_SCOPES, "crates": ["npm:@acme/*"]});
-    let (_, token) = admin.create_token(login, &token).await;
-    admin.with_token(&token)
 }
 
 /// Adds someone whose npm finds packages of `@acme` in the registry, and asks no other one.
@@ -78,7 +63,7 @@ async fn the_npm_guide_leads_to_one_url() {
     let cluster = mirroring_npm(1, &public).start().await;
     let network = ClientNetwork::new(&cluster.scratch, "npm with one URL", &["npm"]).await;
     let Some(network) = network else { return };
-    let token = publisher(&cluster, "alice").await;
+    let token = cluster.admin().publisher_of("alice", &["npm:@acme/*"]).await;
     let only_registry = network.with(&cluster.public_url);
     let alice = only_registry.user("alice").with("TOKEN", token.token());
     let reason = "the tests of public packages log in with this";
@@ -103,7 +88,7 @@ async fn npm_clients_publish_and_install() {
     public.add(&is_odd());
     let network = network.with(&cluster.public_url).with(&public.url());
     let registry = format!("{}/npm/", cluster.public_url);
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["npm:@acme/*"]).await;
     let alice = network
         .user("alice")
         .with("REGISTRY", &registry)
@@ -122,7 +107,7 @@ async fn npm_clients_publish_and_install() {
     let renamed = alice.ok(&format!("cd app\n{old_name}\n{import}")).await;
     renamed.says(&["Hello from ui"]);
 
-    let bob = publisher(&cluster, "bob").await;
+    let bob = cluster.admin().publisher_of("bob", &["npm:@acme/*"]).await;
     let bob = user(&network, &cluster, &bob, "bob");
     // A job in which the variable with the token is not set.
     let settings = format!(
@@ -164,9 +149,9 @@ async fn lock_files_survive_a_yank() {
     let network = ClientNetwork::new(&cluster.scratch, "npm, lock files", &["npm"]).await;
     let Some(network) = network else { return };
     let network = network.with(&cluster.public_url);
-    let client = publisher(&cluster, "alice").await;
+    let client = cluster.admin().publisher_of("alice", &["npm:@acme/*"]).await;
     for version in ["1.0.0", "1.1.0"] {
-        let published = client.publish_npm(&NpmPackage::new("@acme/ui", version)).await;
+        let published = client.publish(&NpmPackage::new("@acme/ui", version)).await;
         published.expect_ok(version);
     }
     let alice = user(&network, &cluster, &client, "alice");
@@ -192,7 +177,7 @@ async fn outdated_documents_yank_nothing() {
 
 pub(crate) async fn outdated_documents_change_nothing(cluster: &Cluster) {
     const UI: &str = "/npm/@acme%2fui";
-    let alice = publisher(cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["npm:@acme/*"]).await;
     // Each request goes to another node.
     let mut nodes = cluster.nodes.iter().cycle().skip(1);
     let mut next = || nodes.next().expect("a node").client(alice.token());
@@ -203,13 +188,13 @@ pub(crate) async fn outdated_documents_change_nothing(cluster: &Cluster) {
     };
     for version in ["1.0.0", "1.1.0"] {
         let package = NpmPackage::new("@acme/ui", version);
-        next().publish_npm(&package).await.expect_ok(version);
+        next().publish(&package).await.expect_ok(version);
     }
     let read = next().get(&format!("{UI}?write=true")).await;
     let mut outdated = read.expect_ok("the document").json();
     let revision = outdated["_rev"].as_str().expect("a revision").to_owned();
     let package = NpmPackage::new("@acme/ui", "1.2.0");
-    next().publish_npm(&package).await.expect_ok("1.2.0");
+    next().publish(&package).await.expect_ok("1.2.0");
 
     outdated["versions"]["1.1.0"]["deprecated"] = "use 1.2".into();
     let warned = next().put_json(UI, &outdated).await;
@@ -257,11 +242,11 @@ pub(crate) async fn outdated_documents_change_nothing(cluster: &Cluster) {
 async fn one_request_can_yank_more_versions_than_one_command() {
     const UI: &str = "/npm/@acme%2fui";
     let cluster = serving_npm(1).start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["npm:@acme/*"]).await;
     let versions = 0..=MARKS_PER_REQUEST_MAX;
     let publishes = versions.map(async |patch| {
         let package = NpmPackage::new("@acme/ui", &format!("1.0.{patch}"));
-        alice.publish_npm(&package).await.expect_ok("a publish");
+        alice.publish(&package).await.expect_ok("a publish");
     });
     let mut publishes = stream::iter(publishes).buffer_unordered(16);
     while publishes.next().await.is_some() {}

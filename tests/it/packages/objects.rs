@@ -3,21 +3,19 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
-use cratekeeper_tests::{Client, Cluster, Package, Scratch, wait_until, zip};
+use cratekeeper_tests::lab::DAY;
+use cratekeeper_tests::{
+    Client, FORMATS, MANAGED_FORMATS, Package, Scratch, SweptCluster, TestPackage, docs_archive,
+    objects_in, sample_id, sample_paths, serving_everything, serving_older_formats, small_image,
+    wait_until,
+};
 use reqwest::Method;
 use serde_json::json;
-
-use super::all_formats::{FORMATS, MANAGED_FORMATS, id, paths, publish, wheel};
-use super::copies::{lose_and_restore, serving_everything, serving_older_formats};
-use crate::documentation::{documentation, store};
-use crate::hostile_input::files_below;
-use crate::images::passing_time::{DAY, Registry};
-use crate::images::small_image;
 
 pub(super) const DOCS: &str = "/docs/anvils/1.0.0/anvils/forge.js";
 pub(super) const SNAPSHOT: &str = "/maven/com/acme/nightly/1.0-SNAPSHOT/nightly-1.0";
@@ -26,7 +24,7 @@ const MODULE: &str = "/go/example.com/acme/old/@v";
 /// Publishes `kit` in these formats, and a crate with documentation. Can be repeated.
 async fn publish_everything(admin: &Client, formats: &[&str]) {
     for format in formats {
-        let published = publish(admin, format, "kit").await;
+        let published = admin.publish_sample(format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
     }
     let package = Package::new("anvils", "1.0.0");
@@ -35,14 +33,14 @@ async fn publish_everything(admin: &Client, formats: &[&str]) {
 }
 
 pub(super) async fn document(admin: &Client, text: &str) {
-    let archive = documentation(&[("anvils/forge.js", text)]);
-    let stored = store(admin, "anvils/1.0.0", archive).await;
+    let archive = docs_archive(&[("anvils/forge.js", text)]);
+    let stored = admin.store_docs("anvils/1.0.0", archive).await;
     stored.expect_ok("documentation");
 }
 
 /// Returns what clients get of [`publish_everything`], and at these other paths.
 async fn downloads(admin: &Client, formats: &[&str], more: &[String]) -> Vec<Bytes> {
-    let of_kit = Vec::from_iter(formats.iter().flat_map(|format| paths(format, "kit")));
+    let of_kit = Vec::from_iter(formats.iter().flat_map(|format| sample_paths(format, "kit")));
     let mut bodies = Vec::new();
     for path in of_kit.iter().chain(more).map(|it| &**it).chain([DOCS]) {
         bodies.push(admin.get(path).await.expect_ok(path).body);
@@ -50,22 +48,10 @@ async fn downloads(admin: &Client, formats: &[&str], more: &[String]) -> Vec<Byt
     bodies
 }
 
-/// Returns the paths of all objects of a store, below its folder for them.
-pub(crate) fn objects_in(store: &Path) -> BTreeSet<PathBuf> {
-    let (folder, mut files) = (store.join("images"), BTreeSet::new());
-    files_below(&folder, &mut files);
-    let names = files.iter().filter_map(|it| it.strip_prefix(&folder).ok());
-    names.map(Path::to_owned).collect()
-}
-
-pub(crate) fn store_of(cluster: &Cluster) -> PathBuf {
-    cluster.scratch.path().join("tarballs")
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn publishing_again_repairs_missing_and_corrupt_files() {
     let mut cluster = serving_everything().start().await;
-    let (admin, store) = (cluster.admin(), store_of(&cluster));
+    let (admin, store) = (cluster.admin(), cluster.store());
     publish_everything(&admin, &FORMATS).await;
     let (objects, sequence) = (objects_in(&store), admin.sequence().await);
     // Wheels and Go modules have two files.
@@ -104,7 +90,7 @@ async fn publishing_again_repairs_missing_and_corrupt_files() {
 async fn files_by_checksum_are_served_after_the_level_rises() {
     let setup = serving_older_formats().set("cluster.feature_level_max", 12);
     let mut cluster = setup.start().await;
-    let (admin, store) = (cluster.admin(), store_of(&cluster));
+    let (admin, store) = (cluster.admin(), cluster.store());
     publish_everything(&admin, &MANAGED_FORMATS).await;
     let before = downloads(&admin, &MANAGED_FORMATS, &[]).await;
     cluster.nodes[0].stop().await;
@@ -116,7 +102,7 @@ async fn files_by_checksum_are_served_after_the_level_rises() {
     .await;
     assert!(downloads(&admin, &MANAGED_FORMATS, &[]).await == before, "a file differs");
 
-    let checksum = Checksum::of(&wheel("kit").bytes()).to_string();
+    let checksum = Checksum::of(&TestPackage::sample("pypi", "kit").wheel().bytes()).to_string();
     let lost = cluster.stored_tarball(&checksum).expect("it is stored");
     fs::remove_file(lost).expect("it is writable");
     let sequence = admin.sequence().await;
@@ -124,7 +110,7 @@ async fn files_by_checksum_are_served_after_the_level_rises() {
     assert!(downloads(&admin, &MANAGED_FORMATS, &[]).await == before, "a file differs");
     assert_eq!(admin.sequence().await, sequence);
     assert_eq!(objects_in(&store), BTreeSet::new());
-    publish(&admin, "npm", "tool").await;
+    admin.publish_sample("npm", "tool").await;
     assert_eq!(objects_in(&store).len(), 1);
 }
 
@@ -144,22 +130,23 @@ pub(super) async fn remove(admin: &Client, id: &str, version: &str) {
 async fn publish_and_discard(admin: &Client) -> Vec<String> {
     document(admin, "replaced").await;
     document(admin, "current").await;
-    publish(admin, "npm", "mistake").await;
-    remove(admin, &id("npm", "mistake"), "1.0.0").await;
+    admin.publish_sample("npm", "mistake").await;
+    remove(admin, &sample_id("npm", "mistake"), "1.0.0").await;
     let build = |number| format!("{SNAPSHOT}-20261222.101500-{number}.jar");
     put(admin, &build(0), "removed").await;
-    remove(admin, &id("maven", "nightly"), "1.0-SNAPSHOT").await;
+    remove(admin, &sample_id("maven", "nightly"), "1.0-SNAPSHOT").await;
     let mut paths: Vec<String> = (0..SNAPSHOT_BUILDS_MAX + 2).map(build).collect();
     for path in &paths {
         put(admin, path, "the same in every build").await;
     }
     // The retraction still applies when the files of its version are deleted.
-    for (version, more) in [("v1.0.0", ""), ("v1.1.0", ""), ("v1.2.0", "retract v1.1.0")] {
-        let go_mod = format!("module example.com/acme/old\n{more}\n");
-        let path = format!("{MODULE}/{version}.zip");
-        put(admin, &path, zip(&[("go.mod", &go_mod)])).await;
+    for (version, more) in [("1.0.0", "\n"), ("1.1.0", "\n"), ("1.2.0", "retract v1.1.0\n")] {
+        admin
+            .publish(&TestPackage::new(&sample_id("go", "old"), version).manifest(more))
+            .await
+            .expect_success();
     }
-    remove(admin, &id("go", "old"), "v1.2.0").await;
+    remove(admin, &sample_id("go", "old"), "v1.2.0").await;
     paths.split_off(2)
 }
 
@@ -172,9 +159,7 @@ async fn assert_retracted(admin: &Client) {
 #[tokio::test(flavor = "multi_thread")]
 async fn restored_backups_find_all_files() {
     let setup = serving_everything().set("images.restorable_days", 1);
-    let Some(mut registry) = Registry::start(setup, Scratch::new()).await else {
-        return;
-    };
+    let mut registry = SweptCluster::start(setup, Scratch::new()).await;
     let (admin, store) = (registry.admin.clone(), registry.store());
     let scratch = registry.cluster.scratch.path().to_owned();
     let places = ["continued", "new"].map(|name| scratch.join(name).display().to_string());
@@ -201,7 +186,7 @@ async fn restored_backups_find_all_files() {
     }
     assert_eq!(objects_in(&scratch.join("new/packages")), named);
     cluster.nodes[0].stop().await;
-    let restored = lose_and_restore(cluster, &places[0]).await;
+    let restored = cluster.lose_and_restore(&places[0]).await;
     assert!(!restored.contains("missing"), "{restored}");
     assert_eq!(objects_in(&store), named);
     cluster.nodes[0].start_and_wait().await;

@@ -5,16 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Cluster, Outcome, Setup, cratekeeper, older_release, wait_until};
+use cratekeeper_tests::{
+    Cluster, FORMATS, MANAGED_FORMATS, Outcome, Setup, cratekeeper, kit_address, older_release,
+    prerelease, sample_id, small_image, wait_until,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
 use time::{Date, OffsetDateTime};
-
-use super::all_formats::{FORMATS, MANAGED_FORMATS, id};
-use super::names::publisher;
-use super::names::versions::published;
-use crate::images::small_image;
 
 const IMAGE: &str = "image:platform/api";
 const OLD_IMAGES: &str = "image:* --unpulled 2d";
@@ -28,28 +25,24 @@ static LATER: LazyLock<OffsetDateTime> = LazyLock::new(|| {
 /// Nodes for which days can pass.
 struct Registry {
     cluster: Cluster,
-    clocks: Vec<FakeClock>,
 }
 
 impl Registry {
-    /// Returns `None` without libfaketime.
-    async fn start(nodes: usize) -> Option<Registry> {
+    async fn start(nodes: usize) -> Registry {
         Registry::start_with(Setup::nodes(nodes), None).await
     }
 
-    /// Also returns `None` without that release.
+    /// Returns `None` without that release.
     async fn of_release_0_3_0(nodes: usize) -> Option<Registry> {
-        Registry::start_with(Setup::nodes(nodes), Some(&older_release("0.3.0")?)).await
+        Some(Registry::start_with(Setup::nodes(nodes), Some(&older_release("0.3.0")?)).await)
     }
 
-    async fn start_with(nodes: Setup, binary: Option<&Path>) -> Option<Registry> {
+    async fn start_with(nodes: Setup, binary: Option<&Path>) -> Registry {
         let known: &[&str] = if binary.is_some() { &MANAGED_FORMATS } else { &FORMATS };
         let formats = [known, &["image"]].concat();
         let setup = nodes.set("packages.formats", formats);
-        let mut clocks = Vec::new();
-        let starting = setup.start_with(|cluster| {
+        let starting = setup.with_clocks().start_with(|cluster| {
             for node in &mut cluster.nodes {
-                clocks.extend(FakeClock::of(node, &cluster.scratch));
                 node.use_binary(binary);
             }
         });
@@ -58,7 +51,7 @@ impl Registry {
         for (tag, content) in [("v1", 10), ("v2", 20)] {
             image.push(tag, &small_image(content)).await;
         }
-        (clocks.len() == cluster.nodes.len()).then_some(Registry { cluster, clocks })
+        Registry { cluster }
     }
 
     fn record_of(&self, day: Date) -> PathBuf {
@@ -84,9 +77,7 @@ impl Registry {
     }
 
     fn jump_to(&self, time: OffsetDateTime) {
-        for clock in &self.clocks {
-            clock.jump((time - OffsetDateTime::now_utc()).whole_seconds() + 1);
-        }
+        self.cluster.jump((time - OffsetDateTime::now_utc()).whole_seconds() + 1);
     }
 
     async fn start_again(&mut self) {
@@ -163,17 +154,6 @@ impl Registry {
     }
 }
 
-/// Returns a prerelease as the registry lists it.
-pub(crate) fn prerelease(format: &str, number: u8) -> String {
-    match format {
-        "npm" => format!("2.0.0-rc.{number}"),
-        "pypi" => format!("2.0.0rc{number}"),
-        "maven" => format!("2.{number}-SNAPSHOT"),
-        "go" => format!("v1.0.1-0.2026122210150{number}-abcdef12345{number}"),
-        _ => format!("2.0.0.rc{number}"),
-    }
-}
-
 /// Returns versions that must stay although they are old.
 pub(crate) fn finals(format: &str) -> [&'static str; 2] {
     match format {
@@ -184,26 +164,12 @@ pub(crate) fn finals(format: &str) -> [&'static str; 2] {
     }
 }
 
-/// Returns where builds get a version. Those of Go may need only its `go.mod`.
-pub(crate) fn address(format: &str, version: &str) -> String {
-    match format {
-        "npm" => format!("/npm/@acme/kit/-/kit-{version}.tgz"),
-        "pypi" => format!("/pypi/files/acme-kit/acme_kit-{version}-py3-none-any.whl"),
-        "maven" => format!("/maven/com/acme/kit/{version}/kit-{version}.pom"),
-        "go" => format!("/go/example.com/acme/kit/@v/{version}.mod"),
-        "file" => format!("/files/acme/kit/{version}/kit.bin"),
-        _ => format!("/gems/gems/acme_kit-{version}.gem"),
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_spares_final_and_used_versions() {
-    let Some(mut registry) = Registry::start(1).await else {
-        return;
-    };
+    let mut registry = Registry::start(1).await;
     let admin = registry.cluster.admin();
     let publish = async |format: &str, name: &str, version: &str| {
-        published(&admin, &id(format, name), version.trim_start_matches('v')).await;
+        admin.must_publish(&sample_id(format, name), version.trim_start_matches('v')).await;
     };
     // The first build of this snapshot is the oldest of all.
     publish("maven", "kit", &prerelease("maven", 5)).await;
@@ -223,8 +189,8 @@ async fn prune_spares_final_and_used_versions() {
     for format in FORMATS {
         let [unused, used, older, newest, fresh] = [1, 2, 3, 4, 5].map(|it| prerelease(format, it));
         publish(format, "kit", &fresh).await;
-        admin.get(&address(format, &used)).await.expect_ok(&used);
-        let (kit, pattern) = (id(format, "kit"), id(format, "k*"));
+        admin.get(&kit_address(format, &used)).await.expect_ok(&used);
+        let (kit, pattern) = (sample_id(format, "kit"), sample_id(format, "k*"));
         let before = registry.versions(&kit).await;
         let plan = format!("{pattern} --unpulled 2d --dry-run");
         let planned = registry.prune(&plan).await.stdout;
@@ -248,28 +214,26 @@ async fn prune_spares_final_and_used_versions() {
         let left = registry.versions(&kit).await;
         assert_eq!(left.len() + gone.len(), before.len());
         assert!([used, newest, fresh].iter().all(|it| left.contains(it)));
-        assert!(admin.get(&address(format, &unused)).await.status >= 400);
-        assert_eq!(registry.versions(&id(format, "other")).await, [unused]);
+        assert!(admin.get(&kit_address(format, &unused)).await.status >= 400);
+        assert_eq!(registry.versions(&sample_id(format, "other")).await, [unused]);
     }
     assert_eq!(registry.tags().await, ["v1", "v2"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
-    let Some(mut registry) = Registry::start(1).await else {
-        return;
-    };
+    let mut registry = Registry::start(1).await;
     let admin = registry.cluster.admin();
-    let [maven, pypi, gem] = ["maven", "pypi", "gem"].map(|format| id(format, "kit"));
+    let [maven, pypi, gem] = ["maven", "pypi", "gem"].map(|format| sample_id(format, "kit"));
     let snapshots = [1, 2, 3, 4].map(|number| prerelease("maven", number));
     for version in &snapshots {
-        published(&admin, &maven, version).await;
+        admin.must_publish(&maven, version).await;
     }
     for version in ["1.0", "2.0rc1", "2.0rc2"] {
-        published(&admin, &pypi, version).await;
+        admin.must_publish(&pypi, version).await;
     }
     for version in ["1.0", "2.0.rc1", "2.0.rc2", "2.0.rc3"] {
-        published(&admin, &gem, version).await;
+        admin.must_publish(&gem, version).await;
     }
     for version in ["1.0", "2.0.rc3"] {
         let path = format!("/api/v1/package/version?id={gem}&version={version}");
@@ -281,9 +245,9 @@ async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
     let [listed, checked, hashed, _] = &snapshots;
     for (method, path) in [
         (Method::GET, format!("/maven/com/acme/kit/{listed}/maven-metadata.xml")),
-        (Method::HEAD, address("maven", checked)),
-        (Method::GET, address("maven", hashed) + ".sha1"),
-        (Method::GET, address("pypi", "2.0rc1") + ".metadata"),
+        (Method::HEAD, kit_address("maven", checked)),
+        (Method::GET, kit_address("maven", hashed) + ".sha1"),
+        (Method::GET, kit_address("pypi", "2.0rc1") + ".metadata"),
     ] {
         admin.send(method, &path, None).await.expect_ok(&path);
     }
@@ -305,8 +269,8 @@ async fn prune_trusts_only_the_days_after_an_upgrade() {
     let Some(mut registry) = Registry::start_with(setup, None).await else {
         return;
     };
-    let (admin, kit) = (registry.cluster.admin(), id("maven", "kit"));
-    published(&admin, &kit, "1-SNAPSHOT").await;
+    let (admin, kit) = (registry.cluster.admin(), sample_id("maven", "kit"));
+    admin.must_publish(&kit, "1-SNAPSHOT").await;
     registry.assert_fails("maven:* --keep 0", NEEDS_LEVEL).await;
     let planned = registry.prune("maven:* --keep 0 --dry-run").await;
     assert!(planned.stderr.contains(NEEDS_LEVEL), "{}", planned.stderr);
@@ -333,12 +297,10 @@ async fn prune_trusts_only_the_days_after_an_upgrade() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_administrators_prune_versions_that_have_not_changed() {
-    let Some(registry) = Registry::start(1).await else {
-        return;
-    };
-    let (admin, kit) = (registry.cluster.admin(), id("maven", "kit"));
-    let alice = publisher(&admin, "alice").await;
-    published(&alice, &kit, "1-SNAPSHOT").await;
+    let registry = Registry::start(1).await;
+    let (admin, kit) = (registry.cluster.admin(), sample_id("maven", "kit"));
+    let alice = admin.publisher_of_everything("alice").await;
+    alice.must_publish(&kit, "1-SNAPSHOT").await;
     let refused = registry.prune_as(alice.token(), "maven:* --keep 0").await;
     assert!(!refused.success && refused.stdout.is_empty());
     assert!(refused.stderr.contains("only administrators"));
@@ -349,7 +311,7 @@ async fn only_administrators_prune_versions_that_have_not_changed() {
     registry.assert_fails(with_tags, "only for images").await;
 
     let seen = registry.package(0, &kit).await["position"].clone();
-    published(&alice, &kit, "1-SNAPSHOT").await;
+    alice.must_publish(&kit, "1-SNAPSHOT").await;
     let path = format!("/api/v1/package/version?id={kit}&version=1-SNAPSHOT&position={seen}");
     let reason = Some(json!({"reason": "old"}).to_string().into());
     let removal = admin.send(Method::DELETE, &path, reason).await;
@@ -359,12 +321,10 @@ async fn only_administrators_prune_versions_that_have_not_changed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_spares_what_another_node_has_just_served() {
-    let Some(mut registry) = Registry::start(3).await else {
-        return;
-    };
-    let (admin, kit) = (registry.cluster.admin(), id("gem", "kit"));
+    let mut registry = Registry::start(3).await;
+    let (admin, kit) = (registry.cluster.admin(), sample_id("gem", "kit"));
     for version in ["1.0.rc1", "1.0.rc2"] {
-        published(&admin, &kit, version).await;
+        admin.must_publish(&kit, version).await;
     }
     registry.days_later("").await;
 
@@ -373,7 +333,7 @@ async fn prune_spares_what_another_node_has_just_served() {
     image.get("manifests/v1").await.expect_ok("a pull");
     registry.prune(OLD_IMAGES).await;
     assert_eq!(registry.tags().await, ["v1"]);
-    let file = address("gem", "1.0.rc1");
+    let file = kit_address("gem", "1.0.rc1");
     other.get(&file).await.expect_ok("a download");
     registry.prune("gem:* --keep 0 --unpulled 2d").await;
     assert_eq!(registry.versions(&kit).await, ["1.0.rc1"]);
@@ -381,9 +341,7 @@ async fn prune_spares_what_another_node_has_just_served() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_removes_nothing_unpulled_while_a_node_is_down() {
-    let Some(mut registry) = Registry::start(3).await else {
-        return;
-    };
+    let mut registry = Registry::start(3).await;
     registry.days_later("").await;
     let follower = 1 + usize::from(registry.cluster.leader().await == 1);
     registry.cluster.nodes[follower].kill();
@@ -418,8 +376,8 @@ async fn of_an_older_registry_only_images_are_pruned() {
     let Some(mut registry) = Registry::of_release_0_3_0(1).await else {
         return;
     };
-    let (admin, kit) = (registry.cluster.admin(), id("gem", "kit"));
-    published(&admin, &kit, "1.0.rc1").await;
+    let (admin, kit) = (registry.cluster.admin(), sample_id("gem", "kit"));
+    admin.must_publish(&kit, "1.0.rc1").await;
     registry.days_later("").await;
     let image = admin.image("platform/api");
     image.get("manifests/v1").await.expect_ok("a pull");
@@ -432,8 +390,8 @@ async fn of_an_older_registry_only_images_are_pruned() {
 }
 
 /// Returns a registry that has pruned its images after a day with 60,000 pulled manifests.
-async fn pruned_after_a_busy_day() -> Option<Registry> {
-    let mut registry = Registry::start(1).await?;
+async fn pruned_after_a_busy_day() -> Registry {
+    let mut registry = Registry::start(1).await;
     let mut lines = format!("\nanvils 1.0.0=1/0\n{IMAGE} {}=7/0", small_image(10).digest());
     lines.push_str("\nimage:zoo");
     for number in 0..60_000 {
@@ -441,21 +399,18 @@ async fn pruned_after_a_busy_day() -> Option<Registry> {
     }
     registry.days_later(&lines).await;
     registry.prune(OLD_IMAGES).await;
-    Some(registry)
+    registry
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_busy_day_loses_no_pull_and_does_not_stop_prune() {
-    if let Some(registry) = pruned_after_a_busy_day().await {
-        assert_eq!(registry.tags().await, ["v1"]);
-    }
+    let registry = pruned_after_a_busy_day().await;
+    assert_eq!(registry.tags().await, ["v1"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn release_0_3_0_knows_that_a_busy_day_is_incomplete() {
-    let Some(registry) = pruned_after_a_busy_day().await else {
-        return;
-    };
+    let registry = pruned_after_a_busy_day().await;
 
     // The node has written this record again. Release 0.3.0 reads a part of it, and knows that the rest is missing.
     let record = fs::read(registry.record_of(LATER.date())).expect("the record");

@@ -3,26 +3,10 @@
 mod real_clients;
 mod uploads;
 
-use cratekeeper_tests::{
-    Client, ClientNetwork, Cluster, PUBLISHER_SCOPES, PackageUser, Setup, pages,
-};
-use serde_json::json;
+use cratekeeper_tests::{Client, ClientNetwork, Cluster, PackageUser, pages};
 
 pub(crate) use real_clients::{a_node_without_a_majority_does_not_redirect, with_public_index};
 pub(crate) use uploads::wheels_keep_their_name_and_content;
-
-pub(crate) fn serving_python(nodes: usize) -> Setup {
-    Setup::nodes(nodes).set("packages.formats", vec!["pypi"])
-}
-
-/// Creates an account with a token for all Python packages.
-async fn publisher(cluster: &Cluster, login: &str) -> Client {
-    let admin = cluster.admin();
-    admin.publisher(login).await;
-    let token = json!({"name": "python", "scopes": PUBLISHER_SCOPES, "crates": ["pypi:*"]});
-    let (_, token) = admin.create_token(login, &token).await;
-    admin.with_token(&token)
-}
 
 /// Adds a user of pip and others. In commands, `$URL` is that of the registry, and `$INDEX` that of the index with a token.
 fn python_user(

@@ -1,10 +1,8 @@
 //! Readmes, licenses and links of packages on their pages, and the files to which readmes link.
 
-use cratekeeper_tests::{Answer, Cluster, NpmPackage, Visitor, Wheel};
+use cratekeeper_tests::{Answer, Cluster, NpmPackage, Visitor, Wheel, serving_all_formats};
 use reqwest::Method;
 use serde_json::json;
-
-use super::all_formats::{publish, serving_all_formats};
 
 const UI: &str = "/packages/npm:@acme/ui";
 const LOGO: &[u8] = b"\x89PNG\r\n\x1a\n\0";
@@ -28,12 +26,12 @@ async fn pages_of_packages_show_their_readme() {
         .file("README.md", readme)
         .file("img/logo.png", LOGO)
         .file("docs/API.md", "<script>alert(1)</script>");
-    admin.publish_npm(&ui).await.expect_ok("an npm package");
+    admin.publish(&ui).await.expect_ok("an npm package");
     let newer = NpmPackage::new("@acme/ui", "1.1.0");
-    admin.publish_npm(&newer).await.expect_ok("without a readme");
+    admin.publish(&newer).await.expect_ok("without a readme");
     let metadata = "text/markdown\n\n# Tools\n\n*Fast* ones";
     let kit = Wheel::new("kit", "1.0").field("Description-Content-Type", metadata);
-    admin.publish_wheel(&kit).await.expect_ok("a wheel");
+    admin.publish(&kit).await.expect_ok("a wheel");
 
     let visitor = Visitor::new(&cluster.public_url);
     let open = async |path: &str| visitor.get(path).await.expect_ok(path).text();
@@ -58,7 +56,7 @@ async fn pages_of_packages_show_their_readme() {
         ("gem", "/packages/gem:acme_kit", "<em>Fast</em> tools"),
         ("maven", "/packages/maven:com.acme:kit", "<dd>MIT</dd>"),
     ] {
-        let published = publish(&admin, format, "kit").await;
+        let published = admin.publish_sample(format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
         let page = open(page).await;
         assert!(page.contains(shown), "{page}");

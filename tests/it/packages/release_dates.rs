@@ -1,11 +1,11 @@
 //! Renovate, Dependabot and Bundler wait until a version has a certain age. These are the places where their sources look for its date.
 
-use cratekeeper_tests::{Client, ImageContent};
+use cratekeeper_tests::{
+    Client, FORMATS, ImageContent, sample_id, sample_paths, serving_all_formats,
+};
 use reqwest::Method;
 use time::OffsetDateTime;
 use time::format_description::well_known::{Rfc2822, Rfc3339};
-
-use super::all_formats::{FORMATS, id, paths, publish, serving_all_formats};
 
 const MANIFESTS: &str = "application/vnd.docker.distribution.manifest.v2+json,application/vnd.oci.image.manifest.v1+json,application/json";
 
@@ -16,16 +16,16 @@ async fn programs_find_release_dates_on_one_node() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     for format in FORMATS {
-        let published = publish(&admin, format, "kit").await;
+        let published = admin.publish_sample(format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
-        let id = id(format, "kit");
+        let id = sample_id(format, "kit");
         let package = admin.get(&format!("/api/v1/package?id={id}")).await;
         let package = package.expect_ok(&id).json();
         let published_at = package["versions"][0]["published_at"].as_str();
         let published_at = OffsetDateTime::parse(published_at.unwrap_or_default(), &Rfc3339);
         let seconds = published_at.expect("a time").unix_timestamp();
         let endings = [".tgz", ".whl", ".pom", ".zip", ".gem", ".bin"];
-        let mut paths = paths(format, "kit").into_iter();
+        let mut paths = sample_paths(format, "kit").into_iter();
         let file = paths.rfind(|path| endings.iter().any(|ending| path.ends_with(ending)));
         files_have_dates(&admin, &file.expect("a file"), seconds).await;
     }

@@ -1,9 +1,9 @@
 //! A balancer repeats a request whose answer was lost, and its author has stopped being an owner in between.
 
-use cratekeeper_tests::{Answer, Client, Package, Wheel};
+use cratekeeper_tests::{Answer, Client, FORMATS, Package, Wheel, sample_id, serving_all_formats};
 use reqwest::Method;
 
-use super::all_formats::{FORMATS, id, limit, publish, publisher, serving_all_formats};
+use super::all_formats::publisher;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_former_owner_can_repeat_only_its_own_changes() {
@@ -19,22 +19,22 @@ async fn a_former_owner_can_repeat_only_its_own_changes() {
         cluster.command(&["owner", "remove", package, from]).await;
     };
     for format in FORMATS {
-        assert_accepted(&publish(&alice, format, "kit").await);
-        hand_over(&id(format, "kit"), "alice").await;
+        assert_accepted(&alice.publish_sample(format, "kit").await);
+        hand_over(&sample_id(format, "kit"), "alice").await;
         let before = admin.sequence().await;
-        assert_accepted(&publish(&alice, format, "kit").await);
-        assert_eq!(publish(&stranger, format, "kit").await.status, 403);
+        assert_accepted(&alice.publish_sample(format, "kit").await);
+        assert_eq!(stranger.publish_sample(format, "kit").await.status, 403);
         assert_eq!(admin.sequence().await, before, "{format}");
-        limit(&admin, &id(format, "kit")).await;
-        let hidden = publish(&alice, format, "kit").await;
-        let to_stranger = publish(&stranger, format, "kit").await;
+        admin.hide(&sample_id(format, "kit")).await;
+        let hidden = alice.publish_sample(format, "kit").await;
+        let to_stranger = stranger.publish_sample(format, "kit").await;
         assert_eq!(hidden.status, to_stranger.status, "{}", hidden.text());
     }
-    assert_accepted(&publish(&alice, "pypi", "tool").await);
-    hand_over(&id("pypi", "tool"), "alice").await;
+    assert_accepted(&alice.publish_sample("pypi", "tool").await);
+    hand_over(&sample_id("pypi", "tool"), "alice").await;
     let changed = Wheel::new("acme-tool", "1.0").field("Summary", "Another one");
     for wheel in [changed, Wheel::new("acme-tool", "2.0")] {
-        assert_eq!(alice.publish_wheel(&wheel).await.status, 403);
+        assert_eq!(alice.publish(&wheel).await.status, 403);
     }
 
     let [first, second, third] = ["1.0.0", "2.0.0", "3.0.0"].map(|it| Package::new("cogs", it));

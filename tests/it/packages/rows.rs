@@ -4,12 +4,10 @@ use std::path::Path;
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Answer, Client, Cluster, Node, NpmPackage, Setup, Wheel, older_release, wait_until, zip,
+    Answer, Client, Cluster, MANAGED_FORMATS, Node, NpmPackage, Setup, TestPackage, Wheel,
+    older_release, sample_paths, serving_all_formats, wait_until,
 };
 use reqwest::Method;
-
-use super::all_formats::{MANAGED_FORMATS, paths, publish, serving_all_formats};
-use crate::rebuild::verified;
 
 /// Feature level of release 0.3.0.
 const LEVEL_WITHOUT_ROWS: i64 = 11;
@@ -66,27 +64,25 @@ fn assert_stored(answer: &Answer) {
 /// Adds a version to the packages of this name. Gems are left out, because their files are found like those of Go modules.
 async fn add_version(client: &Client, name: &str, minor: usize) {
     let npm = NpmPackage::new(&format!("@acme/{name}"), &format!("1.{minor}.0"));
-    assert_stored(&client.publish_npm(&npm).await);
+    assert_stored(&client.publish(&npm).await);
     let wheel = Wheel::new(&format!("acme-{name}"), &format!("1.{minor}"));
-    assert_stored(&client.publish_wheel(&wheel).await);
+    assert_stored(&client.publish(&wheel).await);
     let notes = format!("/maven/com/acme/{name}/1.{minor}/{name}-1.{minor}.txt");
     assert_stored(&put(client, &notes, "notes").await);
-    let module = format!("module example.com/acme/{name}\ngo 1.22\n");
-    let path = format!("/go/example.com/acme/{name}/@v/v1.{minor}.0.zip");
-    let archive = zip(&[("go.mod", &module)]);
-    assert_stored(&put(client, &path, archive).await);
+    let module = TestPackage::new(&format!("go:example.com/acme/{name}"), &format!("1.{minor}.0"));
+    assert_stored(&client.publish(&module.manifest("go 1.22\n")).await);
 }
 
 async fn create(client: &Client, name: &str) {
     for format in MANAGED_FORMATS {
-        assert_stored(&publish(client, format, name).await);
+        assert_stored(&client.publish_sample(format, name).await);
     }
 }
 
 /// Requests the first versions and the lists, as far as their paths fit. Returns all answers.
 async fn read(client: &Client, name: &str, fits: fn(&str) -> bool) -> Vec<(String, Bytes)> {
     let mut answers = Vec::new();
-    let all = MANAGED_FORMATS.into_iter().flat_map(|format| paths(format, name));
+    let all = MANAGED_FORMATS.into_iter().flat_map(|format| sample_paths(format, name));
     for path in all.filter(|path| fits(path)) {
         let answer = client.get(&path).await.expect_ok(&path);
         answers.push((path, answer.body));
@@ -176,13 +172,13 @@ async fn upgrades_and_rollbacks_keep_all_packages() {
         assert!(listed.lines().eq(expected), "{listed}");
         add_version(&admin, "kit", 2 * upgrade).await;
         node.stop().await;
-        verified(node, "after an upgrade").await;
+        node.verify_derived_data("after an upgrade").await;
         node.use_binary(Some(&previous));
         node.start_and_wait().await;
     }
     add_version(&admin, "kit", 9).await;
     node.stop().await;
-    verified(node, "before the next upgrade").await;
+    node.verify_derived_data("before the next upgrade").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -202,7 +198,7 @@ pub(crate) async fn files_keep_their_content_after_a_rollback(cluster: &mut Clus
     node.set("packages.formats", MANAGED_FORMATS.to_vec());
     restart(node, None).await;
     let path = "/maven/com/acme/kit/1.0/kit-1.0.txt";
-    assert_stored(&publish(&admin, "maven", "kit").await);
+    assert_stored(&admin.publish_sample("maven", "kit").await);
     restart(node, Some(&previous)).await;
     assert_stored(&put(&admin, path, "first").await);
     node.stop().await;

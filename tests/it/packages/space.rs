@@ -5,35 +5,25 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
-use cratekeeper_tests::{Client, Package, S3Server, Scratch, Setup, figure, wait_until};
+use cratekeeper_tests::lab::{DAY, HOUR};
+use cratekeeper_tests::{
+    Client, FORMATS, Package, S3Server, Scratch, Setup, SweptCluster, docs_archive, sample_id,
+    sample_paths, serving_all_formats, wait_until,
+};
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::json;
 
-use super::all_formats::{FORMATS, id, paths, publish, serving_all_formats};
-use crate::documentation::{documentation, store};
-use crate::images::passing_time::{DAY, HOUR, Registry};
-
 const DOCS_PAGE: &str = "/docs/anvils/1.0.0/anvils/news.html";
 
-/// Returns `None` without libfaketime.
-async fn start(setup: Setup, scratch: Scratch) -> Option<Registry> {
-    let registry = Registry::start(setup, scratch).await;
-    if registry.is_none() {
-        let reason = "skipped: libfaketime is not installed: run scripts/setup";
-        figure("space of packages", reason);
-    }
-    registry
-}
-
 async fn must_publish(client: &Client, format: &str, name: &str) {
-    let published = publish(client, format, name).await;
+    let published = client.publish_sample(format, name).await;
     assert!(published.status < 300, "{format}: {}", published.text());
 }
 
 /// Removes the only version of a package.
 async fn remove(admin: &Client, format: &str, name: &str) {
-    let id = id(format, name);
+    let id = sample_id(format, name);
     let package = admin.get(&format!("/api/v1/package?id={id}")).await;
     let versions = &package.expect_ok(&id).json()["versions"];
     let version = versions[0]["version"].as_str().expect("a version");
@@ -54,8 +44,8 @@ async fn deploy(admin: &Client, artifact: &str, build: usize) -> String {
 }
 
 async fn document(admin: &Client, news: &str) {
-    let archive = documentation(&[("anvils/news.html", news)]);
-    let stored = store(admin, "anvils/1.0.0", archive).await;
+    let archive = docs_archive(&[("anvils/news.html", news)]);
+    let stored = admin.store_docs("anvils/1.0.0", archive).await;
     stored.expect_ok("documentation");
 }
 
@@ -68,7 +58,7 @@ async fn download(client: &Client, paths: &[String]) -> Vec<Bytes> {
 }
 
 /// Publishes a version of each format, documentation and a snapshot build, and returns their objects.
-async fn publish_what_gets_old(registry: &Registry) -> BTreeSet<String> {
+async fn publish_what_gets_old(registry: &SweptCluster) -> BTreeSet<String> {
     let admin = &registry.admin;
     let krate = admin.publish(&Package::new("anvils", "1.0.0")).await;
     krate.expect_ok("a crate");
@@ -83,7 +73,7 @@ async fn publish_what_gets_old(registry: &Registry) -> BTreeSet<String> {
     registry.objects()
 }
 
-pub(crate) async fn only_unused_files_are_deleted(registry: &Registry) {
+pub(crate) async fn only_unused_files_are_deleted(registry: &SweptCluster) {
     let admin = &registry.admin;
     let unused = publish_what_gets_old(registry).await;
     document(admin, "new").await;
@@ -94,7 +84,7 @@ pub(crate) async fn only_unused_files_are_deleted(registry: &Registry) {
     }
     for format in FORMATS {
         must_publish(admin, format, "kept").await;
-        needed.extend(paths(format, "kept"));
+        needed.extend(sample_paths(format, "kept"));
         remove(admin, format, "removed").await;
     }
     let yank = ["package", "yank", "pypi:acme-kept", "1.0"];
@@ -113,9 +103,8 @@ pub(crate) async fn only_unused_files_are_deleted(registry: &Registry) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unused_files_leave_a_directory_after_restorable_days() {
-    if let Some(registry) = start(serving_all_formats(1), Scratch::new()).await {
-        only_unused_files_are_deleted(&registry).await;
-    }
+    let registry = SweptCluster::start(serving_all_formats(1), Scratch::new()).await;
+    only_unused_files_are_deleted(&registry).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -123,17 +112,14 @@ async fn unused_files_leave_a_bucket_after_restorable_days() {
     let scratch = Scratch::new();
     let s3 = S3Server::accepting_any_time(&scratch).await;
     let setup = serving_all_formats(1).store(s3.store());
-    if let Some(registry) = start(setup, scratch).await {
-        only_unused_files_are_deleted(&registry.stored_in(s3.data())).await;
-    }
+    let registry = SweptCluster::start(setup, scratch).await;
+    only_unused_files_are_deleted(&registry.stored_in(s3.data())).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_publish_during_the_sweep_loses_nothing() {
     let setup = serving_all_formats(1).set("images.restorable_days", 0);
-    let Some(registry) = start(setup, Scratch::new()).await else {
-        return;
-    };
+    let registry = SweptCluster::start(setup, Scratch::new()).await;
     let admin = &registry.admin;
     for build in 1..=SNAPSHOT_BUILDS_MAX {
         deploy(admin, "old", build).await;
@@ -157,7 +143,7 @@ async fn a_publish_during_the_sweep_loses_nothing() {
         for number in 0.. {
             let name = format!("new{number}");
             must_publish(admin, format, &name).await;
-            published.extend(paths(format, &name));
+            published.extend(sample_paths(format, &name));
             if format == "maven" {
                 // It has the same content as the files that are being deleted.
                 published.push(deploy(admin, &name, 1).await);
@@ -184,7 +170,7 @@ pub(crate) fn restorable_for_a_day() -> Setup {
 }
 
 /// A file is stored before a sweep, gets its name after it, and loses that just before the next one.
-pub(crate) async fn a_late_event_counts(registry: &Registry) {
+pub(crate) async fn a_late_event_counts(registry: &SweptCluster) {
     let cluster = &registry.cluster;
     must_publish(&registry.admin, "npm", "first").await;
     registry.sweep_after(26 * HOUR).await;
@@ -199,7 +185,7 @@ pub(crate) async fn a_late_event_counts(registry: &Registry) {
         node.disarm().await;
     };
     tokio::join!(must_publish(&client, "npm", "late"), sweep);
-    download(&client, &paths("npm", "late")).await;
+    download(&client, &sample_paths("npm", "late")).await;
 
     let all = registry.objects();
     registry.jump(74 * HOUR);
@@ -210,7 +196,6 @@ pub(crate) async fn a_late_event_counts(registry: &Registry) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_that_is_named_between_two_sweeps_stays_restorable() {
-    if let Some(registry) = start(restorable_for_a_day().faulty(), Scratch::new()).await {
-        a_late_event_counts(&registry).await;
-    }
+    let registry = SweptCluster::start(restorable_for_a_day().faulty(), Scratch::new()).await;
+    a_late_event_counts(&registry).await;
 }

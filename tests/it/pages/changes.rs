@@ -4,13 +4,13 @@ use std::fs;
 use std::path::Path;
 
 use cratekeeper_tests::{
-    Browser, Cargo, Client, Cluster, ENTER, Package, Setup, Upstream, Visitor,
+    Browser, Cargo, Client, Cluster, ENTER, Package, Setup, Upstream, Visitor, mirrored_crate_path,
+    mirroring_crates,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use super::PAGE_BYTES_MAX;
-use crate::mirror::{mirroring, set_rules, tarball_path};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_update_shows_what_it_changes() {
@@ -135,9 +135,9 @@ async fn an_update_of_a_mirrored_crate_can_be_read_before_it_is_used() {
         let source = format!("pub const VERSION: &str = \"{version}\";\n");
         upstream.add(&Package::new("rockets", version).source(&source));
     }
-    let cluster = mirroring(1, &upstream).start().await;
+    let cluster = mirroring_crates(1, &upstream).start().await;
     let client = cluster.admin();
-    let used = client.get(&tarball_path("rockets", "1.0.0")).await;
+    let used = client.get(&mirrored_crate_path("rockets", "1.0.0")).await;
     used.expect_ok("a mirrored crate");
 
     let visitor = Visitor::new(&cluster.public_url);
@@ -156,7 +156,7 @@ async fn an_update_of_a_mirrored_crate_can_be_read_before_it_is_used() {
     assert_eq!(missing.status, 404, "{}", missing.text());
 
     let refused = json!({ "crate": "rockets", "version": ">=1.1" });
-    set_rules(&client, json!([{ "name": "they explode", "deny": refused }])).await;
+    client.set_rules(json!([{ "name": "they explode", "deny": refused }])).await;
     let refused = visitor.get(&changes).await;
     assert_eq!(refused.status, 403);
     let shown = refused.text();

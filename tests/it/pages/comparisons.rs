@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Client, Cluster, NpmPackage, Tar, Visitor, Wheel, gzip, upload_form, wait_until_within, within,
-    zip,
+    Client, Cluster, NpmPackage, Tar, Visitor, Wheel, gzip, serving_all_formats, upload_form,
+    wait_until_within, within, zip,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use super::PAGE_BYTES_MAX;
-use crate::packages::all_formats::serving_all_formats;
 
 const OLD: &str = "1.9.0";
 const NEW: &str = "1.10.0";
@@ -122,7 +121,7 @@ async fn assert_removal_hides_files(cluster: &Cluster, id: &str, old: &str, new:
 async fn wheels_are_compared_with_wheels(admin: &Client, visitor: &Visitor) {
     for version in [OLD, NEW] {
         let wheel = Wheel::new("tools", version).source(&format!("V = '{version}'\n"));
-        admin.publish_wheel(&wheel).await.expect_ok("a wheel");
+        admin.publish(&wheel).await.expect_ok("a wheel");
     }
     publish_source(admin, "tools", NEW).await;
     let changes = "/packages/pypi:tools?tab=changes";
@@ -168,7 +167,7 @@ async fn odd_packages_have_safe_and_small_pages(admin: &Client, visitor: &Visito
         odd = odd.file(&format!("{number}-{}.js", "&".repeat(60)), number.to_string());
     }
     for package in [plain, odd] {
-        admin.publish_npm(&package).await.expect_ok("a package");
+        admin.publish(&package).await.expect_ok("a package");
     }
     let is_announced = async || visitor.get("/").await.text().contains("Adds Toast");
     wait_until_within("the start page has the news", within(Duration::from_secs(10)), is_announced)
@@ -262,7 +261,7 @@ async fn publish(admin: &Client, format: &str, version: &str) {
             }
             let all = files(version).into_iter();
             let complete = all.fold(package, |package, (path, text)| package.file(path, text));
-            admin.publish_npm(&complete).await.expect_ok("a package");
+            admin.publish(&complete).await.expect_ok("a package");
         }
         "pypi" => publish_source(admin, "acme_kit", version).await,
         "gem" => {

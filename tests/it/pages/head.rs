@@ -1,18 +1,13 @@
 //! All formats have the same head and overview, and each of their tabs leads somewhere.
 
 use cratekeeper_tests::{
-    Client, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Visitor, Wheel,
-    wait_for,
+    Client, FORMATS, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Visitor,
+    Wheel, cyclonedx, mirroring_npm, serving_everything, small_image, wait_for,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use super::start::page_with;
-use crate::audit::cyclonedx;
-use crate::images::small_image;
-use crate::packages::all_formats::{FORMATS, publish};
-use crate::packages::serving_everything;
-use crate::public::mirroring_npm;
 
 /// The first page of each package, and the name of its format.
 const PACKAGES: [(&str, &str); 7] = [
@@ -36,7 +31,7 @@ async fn all_formats_have_one_head_and_overview_on_one_node() {
     let image = admin.image("platform/kit");
     image.push("1.0.0", &small_image(1)).await;
     for format in FORMATS {
-        let published = publish(&admin, format, "kit").await;
+        let published = admin.publish_sample(format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
     }
     let owner = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
@@ -125,7 +120,7 @@ async fn a_page_opens_with_the_highest_release_on_one_node() {
     let cluster = serving_everything().set("policy.osv", osv.url()).start().await;
     for version in ["2.0", "3.0rc1", "1.1"] {
         let wheel = Wheel::new("acme-kit", version);
-        let published = cluster.admin().publish_wheel(&wheel).await;
+        let published = cluster.admin().publish(&wheel).await;
         published.expect_ok(version);
     }
     let anyone = Visitor::new(&cluster.public_url);

@@ -55,7 +55,7 @@ async fn an_invitation_works_once_and_only_in_a_browser() {
     let published = jane.publish(&Package::new("anvils", "1.0.0")).await;
     published.expect_ok("a crate");
     let ui = NpmPackage::new("@acme/ui", "1.0.0");
-    let published = jane.publish_npm(&ui).await;
+    let published = jane.publish(&ui).await;
     published.expect_ok("a package of another format");
     revoke_all_tokens(&admin, &jane).await;
     assert_eq!(accept(&anyone, &link, first).await.status, 401, "revoked");

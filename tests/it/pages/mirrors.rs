@@ -1,11 +1,13 @@
 //! The page Mirrors shows the last refusal at first sight, without scripts, on a phone and on a large screen.
 
-use cratekeeper_tests::{Browser, Cluster, ENTER, NpmPackage, NpmUpstream, Visitor, wait_until};
+use cratekeeper_tests::{
+    Browser, Cluster, ENTER, NpmPackage, NpmUpstream, Visitor, mirroring_npm, npm_tarball_path,
+    wait_until,
+};
 use serde_json::json;
 
 use super::public::shows;
 use super::sign_in;
-use crate::public::{mirroring_npm, set_rules, tarball_path, use_version};
 
 const SCREENS: [(&str, u64, u64); 2] = [("dark", 390, 760), ("light", 1280, 720)];
 const COMMAND: &str =
@@ -21,14 +23,14 @@ async fn the_last_refusal_is_visible_at_first_sight() {
     for name in ["left-pad", "is-number"] {
         let package = NpmPackage::new(name, "1.0.0");
         upstream.add(&package);
-        use_version(&cluster, &package).await;
+        cluster.use_version(&package).await;
     }
     let denied = NpmPackage::new("is-odd", "3.0.1");
     upstream.add(&denied);
     let denial = ["policy", "deny", "npm/is-odd@3.0.1", "--reason", "SEC-77"];
     cluster.command(&denial).await;
     let alice = cluster.admin().publisher("alice").await;
-    assert_eq!(alice.get(&tarball_path(&denied)).await.status, 403);
+    assert_eq!(alice.get(&npm_tarball_path(&denied)).await.status, 403);
 
     let reader = Visitor::new(&cluster.public_url);
     wait_until("the page has the refusal and the packages", async || {
@@ -51,7 +53,7 @@ async fn the_last_refusal_is_visible_at_first_sight() {
 
     cluster.command(&["namespace", "claim", "npm:@secret/*"]).await;
     let rules = json!([{"name": "no confusion", "deny": {"package": "npm:@secret/*"}}]);
-    set_rules(&cluster.admin(), rules).await;
+    cluster.admin().set_rules(rules).await;
     shows(&admin, "/mirrors?tab=rules", &["@secret"]).await;
     let for_readers = shows(&reader, "/mirrors?tab=rules", &[]).await;
     assert!(!for_readers.contains("@secret"), "{for_readers}");

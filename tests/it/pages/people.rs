@@ -1,13 +1,12 @@
 //! What team leads and people on call do: invite a colleague, let CI publish, check the cluster, and read the history.
 
 use cratekeeper_tests::{
-    Client, IdentityProvider, NO_TOKEN, Package, Scratch, Setup, Visitor, wait_until,
+    Client, IdentityProvider, NO_TOKEN, Package, Scratch, Setup, Visitor, gitlab_job, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use super::PAGE_BYTES_MAX;
-use crate::trusted_jobs::{gitlab_job, trust};
 
 const SETTINGS: &str = "/crates/anvils/settings";
 
@@ -51,7 +50,7 @@ async fn only_people_who_can_invite_are_named(admin: &Client, chief: &Visitor, l
         }
     }
     let bot = json!({"login": "bot", "issuer": "gitlab", "claims": {"project_path": "acme/bot"}});
-    trust(admin, bot).await;
+    admin.trust(bot).await;
     send(chief, "/admin/accounts/carl", &[("change", "disable")]).await;
     for team in ["apps", "web"] {
         send(chief, "/teams", &[("name", team)]).await;
@@ -74,7 +73,7 @@ async fn only_people_who_can_invite_are_named(admin: &Client, chief: &Visitor, l
 async fn errors_name_the_fields(admin: &Client, lead: &Visitor, gitlab: &IdentityProvider) {
     let project = json!({"login": "gitlab.acme.anvils", "issuer": "gitlab", "crates": ["tongs"],
         "claims": {"project_path": "acme/anvils"}});
-    trust(admin, project).await;
+    admin.trust(project).await;
     let issuer = gitlab.url();
     let form = |repository, file, protected| {
         [
@@ -150,7 +149,7 @@ async fn long_lists_stay_small(admin: &Client, chief: &Visitor) {
     send(chief, SETTINGS, &[("change", "add-owner"), ("owner", &owners)]).await;
     for number in 0..20 {
         let claims = json!({"project_path": format!("acme/{number}"), "ref": groups[0], "sha": groups[1], "pipeline_id": groups[2]});
-        trust(admin, json!({"login": long(0), "issuer": "gitlab", "claims": claims})).await;
+        admin.trust(json!({"login": long(0), "issuer": "gitlab", "claims": claims})).await;
         let krate = long(number);
         admin.publish(&Package::new(&krate, "1.0.0")).await.expect_ok(&krate);
         let settings = format!("/crates/{krate}/settings");

@@ -5,14 +5,12 @@ use std::time::Duration;
 
 use cratekeeper_tests::{
     Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Setup, Upstream, Visitor,
-    wait_until,
+    ago, mirrored_crate_path, mirrored_index_path, mirroring_npm, npm_tarball_path, wait_until,
 };
 use serde_json::json;
 use toml::Value;
 
 use super::PAGE_BYTES_MAX;
-use crate::mirror::{ago, apply, file_path, set_rules, tarball_path};
-use crate::public::{self, mirroring_npm, recorded};
 
 const CRATE: &str = "/upstream/crates-io/paint";
 const PACKAGE: &str = "/upstream/npm/@shiny/paint";
@@ -52,7 +50,7 @@ async fn pages_say_why_a_mirrored_version_cannot_be_used() {
         shows(&alice, &format!("{page}?version={MALWARE}"), &unblocked).await;
     }
 
-    apply(&cluster, POLICY, &[]).await;
+    cluster.apply_policy(POLICY, &[]).await;
     let fetched = crates.tarball_requests() + npm.tarball_requests();
     for page in [CRATE, PACKAGE] {
         refusals_are_explained(&alice, page).await;
@@ -72,7 +70,7 @@ async fn the_page_of_a_crate_that_cannot_be_downloaded_says_so() {
     }
     let setup = Setup::nodes(1).set("upstream.crates-io", crates.settings());
     let mut cluster = setup.start().await;
-    let stored = tarball_path("paint", "1.0.0");
+    let stored = mirrored_crate_path("paint", "1.0.0");
     cluster.admin().get(&stored).await.expect_ok(&stored);
     let visitor = Visitor::new(&cluster.public_url);
     let empty = cluster.scratch.path().join("advisories");
@@ -133,14 +131,14 @@ fn report_malware(cluster: &mut Cluster) {
 /// Removes all rules, and returns the person who then downloads both packages.
 async fn download_malware(cluster: &Cluster) -> Visitor {
     let admin = cluster.admin();
-    set_rules(&admin, json!([])).await;
+    admin.set_rules(json!([])).await;
     let alice = admin.publisher("alice").await;
-    let package = public::tarball_path(&NpmPackage::new("@shiny/paint", MALWARE));
-    for path in [tarball_path("paint", MALWARE), package] {
+    let package = npm_tarball_path(&NpmPackage::new("@shiny/paint", MALWARE));
+    for path in [mirrored_crate_path("paint", MALWARE), package] {
         alice.get(&path).await.expect_ok(&path);
     }
     for kind in ["advisories_read", "version_used", "public_file_used"] {
-        recorded(&admin, kind, 1).await;
+        admin.recorded(kind, 1).await;
     }
     Visitor::new(&cluster.public_url).with_token(alice.token())
 }
@@ -200,7 +198,7 @@ async fn long_lists_stay_small(cluster: &Cluster, crates: &Upstream, npm: &NpmUp
             crates.add_packed(&Package::new(name, &version), Vec::new(), LONG_AGO);
             npm.add(&NpmPackage::new(name, &version));
         }
-        cluster.admin().get(&file_path(name)).await.expect_ok(name);
+        cluster.admin().get(&mirrored_index_path(name)).await.expect_ok(name);
         let visitor = Visitor::new(&cluster.public_url);
         for upstream in ["crates-io", "npm"] {
             let page = format!("/upstream/{upstream}/{name}");

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Cluster, OsvDatabase, OsvReport, PypiUpstream, Visitor, Wheel};
+use cratekeeper_tests::{
+    Cluster, OsvDatabase, OsvReport, PypiUpstream, Visitor, Wheel, ago, mirroring_python,
+};
 use serde_json::json;
 
 use super::public::shows;
 use super::start::page_with;
-use crate::public::{ago, set_rules};
-use crate::public_python::{mirroring_python, use_file};
+use crate::public_python::use_file;
 
 const PAGE: &str = "/upstream/pypi/anvil-tools";
 
@@ -27,13 +28,13 @@ async fn pages_explain_public_python_packages() {
     let setup = mirroring_python(1, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
     let admin = cluster.admin();
-    set_rules(&admin, json!([])).await;
+    admin.set_rules(json!([])).await;
     use_file(&cluster, &wheel("1.1")).await;
     let rules = json!([
         {"name": "malware", "deny": {"advisory": "malicious"}},
         {"name": "a day old", "hide": {"younger_than": "1d"}},
     ]);
-    set_rules(&admin, rules).await;
+    admin.set_rules(rules).await;
 
     let stranger = Visitor::new(&cluster.public_url);
     versions_and_files_are_explained(&stranger, &late).await;
@@ -78,7 +79,7 @@ async fn malware_and_requirements_are_reported(cluster: &Cluster) {
         ("acme-fine", "leaky>=2"),
     ] {
         let wheel = Wheel::new(name, "1.0").field("Requires-Dist", requirement);
-        admin.publish_wheel(&wheel).await.expect_ok(name);
+        admin.publish(&wheel).await.expect_ok(name);
     }
     let recall = "/recall?version=pypi/anvil-tools@1.1";
     page_with(cluster, admin.token(), "/", &["Malware in anvil-tools.", recall]).await;

@@ -7,7 +7,6 @@ use super::PAGE_BYTES_MAX;
 use super::public::shows;
 use super::setup::text_to_copy;
 use super::start::page_with;
-use crate::public::set_rules;
 use crate::recall::{Company, Services};
 
 const RECALL: &str = "/recall?version=npm/debug@4.4.2";
@@ -40,7 +39,7 @@ async fn a_recall_is_answered_withdrawn_and_undone_on_pages() {
 /// Returns a person who has built `@acme/mine` with the malware.
 async fn build_with_malware(company: &Company) -> Client {
     let admin = company.cluster.admin();
-    set_rules(&admin, json!([])).await;
+    admin.set_rules(json!([])).await;
     let audit = json!({"cached": ["1.0.0"]});
     let web = company.job("gitlab:shop/web");
     let audited = web.post("/npm/-/npm/v1/security/advisories/bulk", &audit);
@@ -51,20 +50,20 @@ async fn build_with_malware(company: &Company) -> Client {
     let alice = admin.with_token(&admin.create_token("alice", &token).await.1);
     for (client, name) in [(&api, "@acme/ui"), (&alice, "@acme/mine")] {
         company.download(client, &malware).await;
-        client.publish_npm(&NpmPackage::new(name, "1.0.0")).await.expect_ok(name);
+        client.publish(&NpmPackage::new(name, "1.0.0")).await.expect_ok(name);
     }
     let content = ImageContent::random(&mut fastrand::Rng::with_seed(1), 1, 100);
     api.image("shop/api").push("1.0", &content).await;
     let unknown = NpmPackage::new("@acme/batch", "1.0.0");
-    company.job("gitlab:shop/batch").publish_npm(&unknown).await.expect_ok("a release");
+    company.job("gitlab:shop/batch").publish(&unknown).await.expect_ok("a release");
     alice
 }
 
 async fn a_rule_that_ends_is_not_enough(admin: &Client, on_call: &Visitor) {
     let rule = json!({"name": "for now", "deny": {"package": "npm:debug"}, "until": "2099-01-31"});
-    set_rules(admin, json!([rule])).await;
+    admin.set_rules(json!([rule])).await;
     shows(on_call, RECALL, &["for now", "Stop the downloads"]).await;
-    set_rules(admin, json!([])).await;
+    admin.set_rules(json!([])).await;
 }
 
 async fn the_offered_command_stops_downloads(cluster: &Cluster, on_call: &Visitor) {
@@ -99,7 +98,7 @@ async fn a_yank_changes_what_its_form_shows(company: &Company, on_call: &Visitor
     chosen.sort_unstable();
     assert_eq!(chosen, ["npm:@acme/mine 1.0.0", "npm:@acme/ui 1.0.0"]);
     let later = NpmPackage::new("@acme/ui", "1.0.1");
-    company.job("gitlab:shop/api").publish_npm(&later).await.expect_ok("a later release");
+    company.job("gitlab:shop/api").publish(&later).await.expect_ok("a later release");
 
     let foreign = on_call
         .submit_from(Some("https://evil.example"), RECALL, &with_reason(&form, "SEC-77"))

@@ -4,14 +4,12 @@ use std::fs;
 
 use cratekeeper_tests::{
     Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Setup, Tar,
-    Upstream, Visitor, frame, wait_until,
+    Upstream, Visitor, frame, mirrored_crate_path, mirroring_npm, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 
-use crate::mirror::{set_rules, tarball_path};
-use crate::packages::all_formats::publish;
-use crate::public::{list, mirroring_npm, use_version};
+use crate::public::list;
 
 async fn search(visitor: &Visitor, query: &str) -> String {
     let path = format!("/search?q={query}");
@@ -27,18 +25,18 @@ async fn a_search_finds_people_and_public_packages_on_one_node() {
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
     let own = NpmPackage::new("@acme/ui", "1.0.0");
-    let published = cluster.admin().publish_npm(&own).await;
+    let published = cluster.admin().publish(&own).await;
     published.expect_ok("a package");
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let anyone = admin.with_token(NO_TOKEN);
     public_packages_are_found(&cluster, &upstream, &anyone).await;
     people_are_found(&cluster, &admin, &anyone).await;
-    set_rules(&cluster.admin(), json!([])).await;
+    cluster.admin().set_rules(json!([])).await;
     let harmless = NpmPackage::new("paint", "1.0.0");
     upstream.add(&harmless);
     upstream.add(&NpmPackage::new("paint", "1.0.1"));
     list(&cluster.admin(), "paint").await;
-    use_version(&cluster, &harmless).await;
+    cluster.use_version(&harmless).await;
     does_not_recommend_malware(&search(&anyone, "paint").await);
 
     for (path, is_similar) in [
@@ -78,8 +76,8 @@ async fn a_search_offers_only_right_commands_on_one_node() {
     .await;
     let worm = search(&anyone, "a-worm+format:crate").await;
     assert!(worm.contains("badge bad") && !worm.contains("cargo add"));
-    set_rules(&admin, json!([])).await;
-    let used = admin.get(&tarball_path("paint", "1.0.0")).await;
+    admin.set_rules(json!([])).await;
+    let used = admin.get(&mirrored_crate_path("paint", "1.0.0")).await;
     used.expect_ok("a mirrored crate");
     does_not_recommend_malware(&search(&anyone, "paint").await);
 
@@ -122,7 +120,7 @@ async fn publish_unusual_packages(cluster: &Cluster) {
         .file(&program.path("src/main.rs"), b"fn main() {}");
     let body = frame(program.metadata().to_string().as_bytes(), &tar.tarball());
     admin.publish_frame(body).await.expect_ok("a program");
-    let pom = publish(&admin, "maven", "platform").await;
+    let pom = admin.publish_sample("maven", "platform").await;
     assert!(pom.status < 300, "{}", pom.text());
     for (version, tag) in [("2.0.0", "latest"), ("3.0.0-beta.1", "next")] {
         let mut request = NpmPackage::new("@acme/ui", version).request();
@@ -137,7 +135,7 @@ async fn public_packages_are_found(cluster: &Cluster, upstream: &NpmUpstream, an
         let package = NpmPackage::new(name, "1.0.0");
         upstream.add(&package);
         list(&cluster.admin(), name).await;
-        use_version(cluster, &package).await;
+        cluster.use_version(&package).await;
     }
     let used = search(anyone, "react").await;
     for part in

@@ -1,10 +1,8 @@
 //! The steps that set up a client name only what the visitor may know, and lead to a token that works.
 
-use cratekeeper_tests::{Cluster, IdentityProvider, NpmPackage, Visitor};
+use cratekeeper_tests::{Cluster, IdentityProvider, NpmPackage, Visitor, signing_in};
 use reqwest::Method;
 use serde_json::json;
-
-use crate::sign_in::signing_in;
 
 const NPM: &str = "/setup?format=npm";
 
@@ -44,7 +42,7 @@ async fn the_steps_fit_the_visitor() {
     assert!(created.contains(&format!("<a href=\"{package}\">Back to the package")));
     let npm = cluster.admin().with_token(&text_to_copy(&created, "ck_"));
     let own = NpmPackage::new("@acme/hello-alice", "1.0.0");
-    npm.publish_npm(&own).await.expect_ok("a first package");
+    npm.publish(&own).await.expect_ok("a first package");
     let after = alice.get(package).await.text();
     assert!(after.contains("Your token “my computer” works here, too."));
 
@@ -95,7 +93,7 @@ async fn the_button_gives_only_what_clients_need(cluster: &Cluster, anyone: &Vis
     let computer = admin.with_token(&text_to_copy(&created, "ck_"));
     assert_eq!(computer.create_account("eve", "reader").await.status, 403);
     let update = NpmPackage::new("@acme/ui", "1.1.0");
-    computer.publish_npm(&update).await.expect_ok("a version");
+    computer.publish(&update).await.expect_ok("a version");
 
     // Clients could not install anything with a token that this one creates.
     let only_yanks = json!({"name": "yank", "scopes": ["yank"]});
@@ -114,7 +112,7 @@ async fn publish_one_hidden_package_and_another(cluster: &Cluster) {
     let admin = cluster.admin();
     for name in ["@acme/secret", "@acme/ui"] {
         let package = NpmPackage::new(name, "1.0.0");
-        admin.publish_npm(&package).await.expect_ok(name);
+        admin.publish(&package).await.expect_ok(name);
     }
     let no_readers = json!({"readers": []}).to_string().into();
     let path = "/api/v1/limits/npm:@acme%2Fsecret";

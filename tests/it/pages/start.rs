@@ -3,13 +3,12 @@
 use bytes::Bytes;
 use cratekeeper_tests::{
     BEFORE_FALLBACK, Client, Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport,
-    PUBLISHER_SCOPES, Package, Visitor, wait_for_within,
+    PUBLISHER_SCOPES, Package, Visitor, mirroring_npm, npm_tarball_path, wait_for_within,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use super::{CARD, links_after};
-use crate::public::{mirroring_npm, recorded, set_rules, tarball_path};
 
 const RECALL: &str = "/recall?version=npm/colors@1.0.1";
 
@@ -38,7 +37,7 @@ fn names_in<'a>(page: &'a str, id: &str) -> Vec<&'a str> {
 async fn publish_npm(client: &Client, name: &str, needed: &str, requirement: &str) {
     let package = NpmPackage::new(name, "1.0.0");
     let package = package.field("dependencies", json!({ needed: requirement }));
-    client.publish_npm(&package).await.expect_ok(name);
+    client.publish(&package).await.expect_ok(name);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -92,13 +91,13 @@ async fn malware_reaches_those_it_concerns(
     worm: &NpmPackage,
 ) {
     let admin = cluster.admin();
-    set_rules(&admin, json!([])).await;
-    bob.get(&tarball_path(worm)).await.expect_ok("malware");
-    recorded(&admin, "public_file_used", 1).await;
+    admin.set_rules(json!([])).await;
+    bob.get(&npm_tarball_path(worm)).await.expect_ok("malware");
+    admin.recorded("public_file_used", 1).await;
     let texts = ["It is not blocked, and 1 person has it."];
     page_with(cluster, admin.token(), "/", &texts).await;
     let rule = json!({"name": "malware", "deny": {"upstream": "npm", "advisory": "malicious"}});
-    set_rules(&admin, json!([rule])).await;
+    admin.set_rules(json!([rule])).await;
     for path in ["/", "/admin/problems", "/recall"] {
         let texts = ["It is blocked now, but 1 person has it.", RECALL];
         page_with(cluster, admin.token(), path, &texts).await;

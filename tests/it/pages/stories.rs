@@ -2,13 +2,12 @@
 
 use cratekeeper_tests::{
     Browser, Client, Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, PUBLISHER_SCOPES,
-    Wheel, wait_until,
+    Wheel, mirroring_npm, npm_tarball_path, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use super::sign_in;
-use crate::public::{mirroring_npm, recorded, set_rules, tarball_path};
 
 const CLICKS_MAX: usize = 2;
 /// The tour checks the colors of both themes at each width.
@@ -115,9 +114,9 @@ async fn publish_for_a_team(admin: &Client, hana: &Client) {
             .file("CHANGELOG.md", changelog)
             .file("toast.js", "export const toast = alert\n"),
     ] {
-        hana.publish_npm(&package).await.expect_ok(&package.name);
+        hana.publish(&package).await.expect_ok(&package.name);
     }
-    let published = hana.publish_wheel(&Wheel::new("acme-kit", "1.2.0")).await;
+    let published = hana.publish(&Wheel::new("acme-kit", "1.2.0")).await;
     published.expect_ok("a wheel");
     for id in ["npm:@acme/ui", "pypi:acme-kit"] {
         let path = format!("/api/v1/package/owners?id={id}");
@@ -130,9 +129,9 @@ async fn publish_for_a_team(admin: &Client, hana: &Client) {
 async fn download_malware(admin: &Client, hana: &Client, upstream: &NpmUpstream) {
     let malware = NpmPackage::new("some-package", "1.0.0");
     upstream.add(&malware);
-    set_rules(admin, json!([])).await;
-    hana.get(&tarball_path(&malware)).await.expect_ok("malware");
-    recorded(admin, "public_file_used", 1).await;
+    admin.set_rules(json!([])).await;
+    hana.get(&npm_tarball_path(&malware)).await.expect_ok("malware");
+    admin.recorded("public_file_used", 1).await;
     let rule = json!({"name": "malware", "deny": {"upstream": "npm", "advisory": "malicious"}});
-    set_rules(admin, json!([rule])).await;
+    admin.set_rules(json!([rule])).await;
 }

@@ -6,8 +6,9 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{
-    Browser, Client, Cluster, ENTER, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package,
-    PypiUpstream, Reply, Setup, Upstream, Visitor, WebhookReceiver, Wheel,
+    Browser, Client, Cluster, ENTER, FORMATS, NpmPackage, NpmUpstream, OsvDatabase, OsvReport,
+    Package, PypiUpstream, Reply, Setup, Upstream, Visitor, WebhookReceiver, Wheel, cyclonedx,
+    mirrored_crate_path, mirroring_crates,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -16,9 +17,7 @@ use tokio::sync::OnceCell;
 use super::invitations::invite;
 use super::sign_in;
 use super::site::{self, LONG_NAME};
-use crate::audit::{cyclonedx, settled_audit};
-use crate::mirror::{mirroring, set_rules, tarball_path};
-use crate::packages::all_formats::{FORMATS, publish as publish_package};
+use crate::audit::settled_audit;
 
 const ACCESSIBLE: &str = include_str!("accessible.js");
 /// Each theme and each width of the screen is checked once, because colors do not depend on the width.
@@ -150,7 +149,7 @@ async fn visit_all() -> Vec<Seen> {
     let issuer = toml::toml! { url = "https://gitlab.example.com" };
     let chat = WebhookReceiver::start().await;
     chat.reply(Some(Reply::status(503)));
-    let setup = mirroring(1, &upstream)
+    let setup = mirroring_crates(1, &upstream)
         .set("upstream.npm", npm.settings())
         .set("upstream.pypi", python.settings())
         .set("issuer.gitlab", issuer)
@@ -200,7 +199,7 @@ async fn use_rockets(cluster: &Cluster, upstream: &Upstream) {
         upstream.add(&Package::new("rockets", version));
     }
     for version in versions {
-        let path = tarball_path("rockets", version);
+        let path = mirrored_crate_path("rockets", version);
         client.get(&path).await.expect_ok("a mirrored crate");
     }
     let refused = json!({ "crate": "rockets", "version": "<1.1" });
@@ -209,8 +208,8 @@ async fn use_rockets(cluster: &Cluster, upstream: &Upstream) {
         { "name": "they explode", "deny": refused },
         { "name": "not tested yet", "hide": untested },
     ]);
-    set_rules(&client, rules).await;
-    let refusal = client.get(&tarball_path("rockets", "1.0.0")).await;
+    client.set_rules(rules).await;
+    let refusal = client.get(&mirrored_crate_path("rockets", "1.0.0")).await;
     assert_eq!(refusal.status, 403, "{}", refusal.text());
 }
 
@@ -218,7 +217,7 @@ async fn use_rockets(cluster: &Cluster, upstream: &Upstream) {
 async fn publish_packages(admin: &Client) {
     let app = NpmPackage::new("@forge/app", "1.0.0");
     let app = app.field("dependencies", json!({"@forge/ui": "^1.1.0"}));
-    admin.publish_npm(&app).await.expect_ok("another package");
+    admin.publish(&app).await.expect_ok("another package");
     for version in ["1.0.0", "1.1.0", "1.2.0"] {
         let readme = "# Buttons\n\n```js\nimport { Button } from \"@forge/ui\"\n```\n";
         let package = NpmPackage::new("@forge/ui", version)
@@ -226,10 +225,10 @@ async fn publish_packages(admin: &Client) {
             .field("dependencies", json!({"@forge/app": version, "react": "^18"}))
             .field("repository", "git@git.example.com:forge/ui.git")
             .file("README.md", readme);
-        admin.publish_npm(&package).await.expect_ok(version);
+        admin.publish(&package).await.expect_ok(version);
     }
     for format in ["pypi", "maven", "go", "gem"] {
-        let published = publish_package(admin, format, "kit").await;
+        let published = admin.publish_sample(format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
     }
     for name in ["pump.bin", "Release%20notes.txt"] {

@@ -1,12 +1,11 @@
 //! Bundles and backups carry fixed and changing files with their dates. Backups also have the company's own files.
 
-use cratekeeper_tests::{Cluster, FileServer};
+use cratekeeper_tests::{Cluster, FileServer, mirroring_files, serving_files};
 use reqwest::Method;
 
-use super::{get, mirroring_files, serving_files};
+use super::get;
 use crate::closed_registries::restores::{back_up, restore};
 use crate::closed_registries::{export, import, offline};
-use crate::public::recorded;
 
 const INDEX: &str = "dists/stable/Release";
 const MISSING: &str = "dists/stable/InRelease";
@@ -44,7 +43,7 @@ async fn bundles_and_backups_keep_bytes_and_dates() {
     upstream.write("pool/main/g++_1:2.deb", "!<arch>\nfirst");
     let new = answers(&open, &[INDEX, MISSING, PACKAGE]).await;
     assert_eq!(Vec::from_iter(new.iter().map(|it| it.0)), [200, 404, 200]);
-    recorded(&open.admin(), "public_file_used", 1).await;
+    open.admin().recorded("public_file_used", 1).await;
     let second = export(&open, "second.tar", first.until).await;
     for bundle in [&second, &first] {
         import(&closed, bundle, &[]).await;
@@ -56,7 +55,7 @@ async fn bundles_and_backups_keep_bytes_and_dates() {
     open.command(&["upstream", "accept", &format!("debian/{PACKAGE}")]).await;
     let accepted = answers(&open, &[INDEX, MISSING, PACKAGE]).await;
     assert!(accepted[2].1 != new[2].1 && accepted[2].2.ends_with("again"));
-    recorded(&open.admin(), "public_file_stored", 1).await;
+    open.admin().recorded("public_file_stored", 1).await;
     import(&closed, &export(&open, "third.tar", second.until).await, &[]).await;
     assert_eq!(answers(&closed, &[INDEX, MISSING, PACKAGE]).await, accepted);
 

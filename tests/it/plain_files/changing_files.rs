@@ -2,11 +2,11 @@
 
 use std::time::{Duration, SystemTime};
 
-use cratekeeper_tests::{Client, FileServer, Reply, UpstreamFault, wait_until};
+use cratekeeper_tests::{Client, FileServer, Reply, UpstreamFault, mirroring_files, wait_until};
 use futures::future::join_all;
 use hyper::header::IF_NONE_MATCH;
 
-use super::{get, mirroring_files};
+use super::get;
 use crate::closed_registries::offline;
 
 async fn text(client: &Client, path: &str) -> String {

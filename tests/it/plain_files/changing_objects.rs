@@ -4,17 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Client, Cluster, FileServer, Reply, S3Server, Scratch, UpstreamFault, older_release, wait_until,
+    Client, Cluster, FileServer, Reply, S3Server, Scratch, SweptCluster, UpstreamFault,
+    mirroring_files, objects_in, older_release, serving_files, wait_until,
 };
 use futures::future::join_all;
 use hyper::header::IF_NONE_MATCH;
 
-use super::{get, get_with, mirroring_files, serving_files};
+use super::{get, get_with};
 use crate::closed_registries::restores::{back_up, place, restore};
 use crate::closed_registries::{export, import, offline};
-use crate::images::passing_time::Registry;
-use crate::packages::cached::copies;
-use crate::packages::objects::objects_in;
 
 const INDEX: &str = "dists/stable/Packages";
 const DAY_SECONDS: i64 = 24 * 60 * 60;
@@ -33,7 +31,7 @@ fn downloads(upstream: &FileServer) -> usize {
 }
 
 fn count_objects(cluster: &Cluster) -> usize {
-    let store = cluster.scratch.path().join("tarballs");
+    let store = cluster.store();
     if store.join("images").exists() { objects_in(&store).len() } else { 0 }
 }
 
@@ -86,7 +84,7 @@ async fn an_index_outlasts_outages_of_bucket_and_upstream() {
     upstream.write(INDEX, index(1));
     wait_until("the disk cache has the index", async || {
         assert_gets(&admin, 1).await;
-        !copies(&cluster.nodes[0]).is_empty()
+        !cluster.nodes[0].cached_copies().is_empty()
     })
     .await;
     upstream.write("uncached", index(2));
@@ -102,9 +100,7 @@ async fn an_index_outlasts_outages_of_bucket_and_upstream() {
 async fn objects_are_repaired_and_only_replaced_ones_are_collected() {
     let upstream = FileServer::start().await;
     let setup = mirroring_files(1, &upstream).set("images.restorable_days", 0);
-    let Some(registry) = Registry::start(setup, Scratch::new()).await else {
-        return;
-    };
+    let registry = SweptCluster::start(setup, Scratch::new()).await;
     for edition in [1, 2] {
         upstream.write(INDEX, index(edition));
         assert_gets(&registry.admin, edition).await;

@@ -3,11 +3,11 @@
 use std::fs;
 
 use cratekeeper_tests::{
-    ClientNetwork, Cluster, PackageUser, Visitor, WebhookReceiver, cratekeeper, wait_until,
+    ClientNetwork, Cluster, PackageUser, Visitor, WebhookReceiver, cratekeeper, serving_files,
+    wait_until,
 };
 use serde_json::Value;
 
-use super::serving_files;
 use crate::pages::setup::text_to_copy;
 
 const PUMP: &str = "file:firmware/pump";

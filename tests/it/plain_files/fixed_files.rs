@@ -3,15 +3,14 @@
 use std::sync::Arc;
 
 use cratekeeper_tests::{
-    Client, Cluster, FileServer, Reply, Scratch, UpstreamFault, figure, wait_until,
+    Client, Cluster, FileServer, Reply, Scratch, SweptCluster, UpstreamFault, mirroring_files,
+    record_quiet_day, wait_until,
 };
 use futures::future::join_all;
 use time::{Duration, OffsetDateTime, Time};
 use tokio::sync::Notify;
 
-use super::{get, mirroring_files};
-use crate::images::passing_time::Registry;
-use crate::public::history::{clean_after, record_quiet_day};
+use super::get;
 
 /// Waits until the history has this number of events of a type about the file.
 async fn wait_for_events(admin: &Client, kind: &str, name: &str, count: usize) {
@@ -144,10 +143,7 @@ async fn only_with_a_kind_cleaning_deletes_what_the_upstream_has_deleted() {
     let setup = mirroring_files(1, &upstream)
         .set("upstream.debian", briefly(Some("apt")))
         .set("upstream.vendor", briefly(None));
-    let Some(registry) = Registry::start(setup, Scratch::new()).await else {
-        let reason = "skipped: libfaketime is not installed: run scripts/setup";
-        return figure("cleaning of plain files", reason);
-    };
+    let registry = SweptCluster::start(setup, Scratch::new()).await;
     let admin = &registry.admin;
     let names = ["same_1.deb", "deleted_1.deb", "replaced_1.deb", "refused_1.deb"];
     for name in names {
@@ -170,7 +166,7 @@ async fn only_with_a_kind_cleaning_deletes_what_the_upstream_has_deleted() {
     for days in -3..=0 {
         record_quiet_day(&registry.store(), noon.date() + Duration::days(days));
     }
-    clean_after(&registry, (noon - now).whole_seconds()).await;
+    registry.clean_after((noon - now).whole_seconds()).await;
     wait_until("both mirrors are cleaned", async || {
         let log = registry.cluster.nodes[0].said();
         log.matches("looked for unused public files").count() >= 2

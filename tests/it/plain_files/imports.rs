@@ -3,11 +3,10 @@
 use cratekeeper_api::ImportedFile;
 use cratekeeper_domain::Format;
 use cratekeeper_tests::recorded_registries::{CREATED, Product, RecordedRegistry, Role, UPLOADER};
-use cratekeeper_tests::{Client, FileServer, NO_TOKEN};
+use cratekeeper_tests::{Client, FileServer, NO_TOKEN, mirroring_files};
 use reqwest::{Method, Url};
 use serde_json::json;
 
-use super::mirroring_files;
 use crate::import_products::stage::Stage;
 use crate::imported_versions::Old;
 

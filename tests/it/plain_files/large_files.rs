@@ -4,13 +4,11 @@ use std::convert::Infallible;
 
 use bytes::Bytes;
 use cratekeeper_tests::lab::{SmallDisk, is_available};
-use cratekeeper_tests::{Cluster, S3Server, Scratch, amount, figure};
+use cratekeeper_tests::{Cluster, S3Server, Scratch, amount, figure, serving_files};
 use futures::stream;
 use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH, IF_RANGE, RANGE};
 use reqwest::{Body, Response};
 use sha2::{Digest, Sha256};
-
-use super::serving_files;
 
 const MIB: usize = 1 << 20;
 const VOLUME_MIB: u64 = 400;

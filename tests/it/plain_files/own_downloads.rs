@@ -1,11 +1,12 @@
 //! Downloads of a company's own files: `latest`, `SHA256SUMS`, ranges, and the headers that keep browsers from running a file.
 
 use cratekeeper_domain::Checksum;
-use cratekeeper_tests::{Client, ClientNetwork, Cluster, NO_TOKEN, S3Server, Scratch, Visitor};
+use cratekeeper_tests::{
+    Client, ClientNetwork, Cluster, NO_TOKEN, S3Server, Scratch, Visitor, serving_files,
+};
 use reqwest::Method;
 
 use super::own_uploads::upload;
-use super::serving_files;
 
 const PUMP: &str = "/files/firmware/pump";
 const ID: &str = "file:firmware/pump";

@@ -3,14 +3,12 @@
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::lab::{SmallDisk, is_available};
-use cratekeeper_tests::{Answer, Client, Cluster, NO_TOKEN, raw_exchange, wait_until};
+use cratekeeper_tests::{
+    Answer, Client, Cluster, NO_TOKEN, objects_in, raw_exchange, serving_files, wait_until,
+};
 use reqwest::Method;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-
-use super::serving_files;
-use crate::packages::names::publisher;
-use crate::packages::{objects_in, store_of};
 
 const PUMP: &str = "/files/firmware/pump/2.1.0/pump.bin";
 const BYTES_MAX: usize = 1000;
@@ -52,7 +50,8 @@ async fn only_complete_and_allowed_uploads_are_stored() {
     let setup = serving_files(1).set("packages.plain_file_bytes_max", BYTES_MAX as i64);
     let cluster = setup.set("packages.file_bytes_max", 1).start().await;
     let admin = cluster.admin();
-    let (alice, bob) = (publisher(&admin, "alice").await, publisher(&admin, "bob").await);
+    let (alice, bob) =
+        (admin.publisher_of_everything("alice").await, admin.publisher_of_everything("bob").await);
 
     let before = admin.sequence().await;
     wrong_checksums_are_refused(&alice).await;
@@ -60,7 +59,7 @@ async fn only_complete_and_allowed_uploads_are_stored() {
     habits_from_other_products_get_advice(&alice).await;
     incomplete_and_large_bodies_are_refused(&cluster, &alice).await;
     assert_eq!(admin.sequence().await, before);
-    let is_empty = async || objects_in(&store_of(&cluster)).is_empty();
+    let is_empty = async || objects_in(&cluster.store()).is_empty();
     wait_until("nothing is left of the uploads", is_empty).await;
 
     a_file_never_changes(&admin, &alice).await;
@@ -240,5 +239,5 @@ async fn uploads_wait_for_their_feature_level() {
     let cluster = serving_files(1).set("cluster.feature_level_max", 20).start().await;
     let refused = put(&cluster.admin(), PUMP, "abc", &[]).await;
     assert!(refused.text().contains("level 21"), "{}", refused.text());
-    assert!(objects_in(&store_of(&cluster)).is_empty());
+    assert!(objects_in(&cluster.store()).is_empty());
 }

@@ -1,12 +1,13 @@
 //! What clients get below `/upstream/NAME/`: paths, conditions, ranges, and who may read.
 
 use cratekeeper_tests::{
-    Answer, Client, Cluster, FileServer, NO_TOKEN, Reply, Scratch, raw_request, wait_until,
+    Answer, Client, Cluster, FileServer, NO_TOKEN, Reply, Scratch, mirroring_files, raw_request,
+    serving_files, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 
-use super::{get, get_with, mirroring_files, serving_files};
+use super::{get, get_with};
 
 const CONTENT: &str = "0123456789";
 const FIXED: &str = "pool/a_1+b.deb";

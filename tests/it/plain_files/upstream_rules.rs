@@ -1,10 +1,9 @@
 //! Rules, refusals, recalls and the page Mirrors for the files of an upstream.
 
-use cratekeeper_tests::{Client, Cluster, FileServer, wait_until};
+use cratekeeper_tests::{Client, Cluster, FileServer, mirroring_files, wait_until};
 use serde_json::json;
 
-use super::{get, mirroring_files};
-use crate::mirror::set_rules;
+use super::get;
 
 /// Commands for other formats would take its end for a version.
 const PACKAGE: &str = "pool/b_1:2+c.deb";
@@ -21,14 +20,14 @@ async fn only_rules_that_name_a_path_or_its_upstream_refuse_it() {
     let (admin, alice) = (cluster.admin(), cluster.admin().publisher("alice").await);
 
     let young = json!({"name": "fresh uploads", "deny": {"younger_than": "36500d"}});
-    set_rules(&admin, json!([young])).await;
+    admin.set_rules(json!([young])).await;
     get(&alice, ICONS).await.expect_ok(ICONS);
     get(&alice, PACKAGE).await.expect_ok(PACKAGE);
     downloads_can_be_traced(&cluster).await;
     denials_refuse_both_sorts(&cluster, &alice, &upstream).await;
     denials_without_effect_say_so(&cluster, &alice).await;
 
-    set_rules(&admin, json!([{"name": "freeze", "hide": {"upstream": "debian"}}])).await;
+    admin.set_rules(json!([{"name": "freeze", "hide": {"upstream": "debian"}}])).await;
     for (path, status) in [(PACKAGE, 200), (ICONS, 200), ("pool/new.deb", 403)] {
         assert_eq!(get(&alice, path).await.status, status, "{path}");
     }

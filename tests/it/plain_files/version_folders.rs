@@ -1,16 +1,16 @@
 //! A folder inside a version belongs to that version, and what was stored or allowed before stays so.
 
 use cratekeeper_domain::{Checksum, NEWEST_LEVEL};
-use cratekeeper_tests::{Client, Cluster, IdentityProvider, previous_release, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, IdentityProvider, previous_release, serving_files, wait_until,
+};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::own_uploads::{assert_answer, head, put};
-use super::serving_files;
-use crate::images::token_for;
 use crate::imported_versions::Old;
-use crate::packages::names::{publisher, trusted_job};
+use crate::packages::names::trusted_job;
 use crate::rolling::change;
 
 /// Uploads `PACKAGE VERSION NAME`, and expects this reading of the path. The content is the path.
@@ -36,7 +36,8 @@ async fn folders_belong_to_their_version() {
     let setup = serving_files(1).set("issuer.gitlab", gitlab.issuer_settings());
     let cluster = setup.set("registry.read_access", "authenticated").start().await;
     let admin = cluster.admin();
-    let (alice, bob) = (publisher(&admin, "alice").await, publisher(&admin, "bob").await);
+    let (alice, bob) =
+        (admin.publisher_of_everything("alice").await, admin.publisher_of_everything("bob").await);
 
     latest_checksums_and_removal_cover_folders(&cluster, &alice).await;
     tokens_for_folders_reach_only_those(&admin).await;
@@ -96,10 +97,10 @@ async fn tokens_for_folders_reach_only_those(admin: &Client) {
     for other in ["kit/1.1/notes", "kit/1.1/SHA256SUMS", "cli/v1.2/linux/amd64/cli"] {
         assert_eq!(read(&ci, other).await, "404");
     }
-    store(&token_for(admin, "bob", &["file:ruby/3.3"]).await, "ruby/3.3 7 ruby").await;
-    store(&token_for(admin, "alice", &["file:ruby/*"]).await, "ruby/3.4 7 ruby").await;
+    store(&admin.token_for("bob", &["file:ruby/3.3"]).await, "ruby/3.3 7 ruby").await;
+    store(&admin.token_for("alice", &["file:ruby/*"]).await, "ruby/3.4 7 ruby").await;
     refused(&ci, "kit/1.1/more", 403, "is not valid for").await;
-    refused(&token_for(admin, "bob", &["file:kit/*"]).await, "kit/1.1/mac/kit", 403, "").await;
+    refused(&admin.token_for("bob", &["file:kit/*"]).await, "kit/1.1/mac/kit", 403, "").await;
 }
 
 async fn limits_and_namespaces_keep_their_effect(cluster: &Cluster, alice: &Client, bob: &Client) {
@@ -206,7 +207,7 @@ async fn an_upgrade_reinterprets_no_stored_package() {
     let setup = serving_files(3).set("node.drain_linger_seconds", 0);
     let mut cluster = setup.binary(previous).start().await;
     cluster.admin().publisher("alice").await;
-    let alice = token_for(&cluster.admin(), "alice", &["file:cli/*", "file:python/3.11"]).await;
+    let alice = cluster.admin().token_for("alice", &["file:cli/*", "file:python/3.11"]).await;
     let mut stored =
         vec!["cli/1.0/linux amd64 cli", "cli/latest linux cli", "python/3.11 7 python"];
     for reading in stored.iter().chain(&["cli/0.9 linux cli"]) {

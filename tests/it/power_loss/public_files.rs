@@ -1,11 +1,10 @@
 //! Power failures after a node has stored public files. It copies small ones into the store, and links large ones.
 
-use cratekeeper_tests::{MavenUpstream, UpstreamFault, seed};
+use cratekeeper_tests::{MavenUpstream, UpstreamFault, mirroring_maven, seed};
 use fastrand::Rng;
 
 use super::{Cuts, OnDisks, skipped};
-use crate::public::recorded;
-use crate::public_maven::{get, mirroring_maven};
+use crate::public_maven::get;
 
 const LIB: &str = "org.example:lib:1.0";
 
@@ -32,7 +31,7 @@ async fn recorded_public_files_survive_a_power_cut() {
         }
     };
     download().await;
-    recorded(&admin, "public_file_used", jars.len()).await;
+    admin.recorded("public_file_used", jars.len()).await;
 
     let mut cuts = Cuts::default();
     on.cut_all(&mut dice, &mut cuts);

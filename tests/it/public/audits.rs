@@ -1,10 +1,11 @@
 //! Audits with real clients. The registry answers them itself.
 
-use cratekeeper_tests::{NpmPackage, NpmUpstream, OsvDatabase, OsvReport, PackageUser, test_name};
+use cratekeeper_tests::{
+    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, PackageUser, mirroring_npm, test_name,
+};
 use serde_json::{Value, json};
 
 use super::clients::{NPM, NPM_11, Office, PNPM, Program, YARN_4, installed, write_app};
-use super::mirroring_npm;
 
 const FLAW: &str = "GHSA-aaaa-bbbb-cccc";
 const BULK: &str = "/npm/-/npm/v1/security/advisories/bulk";

@@ -1,12 +1,15 @@
 //! Upstreams whose files are wrong, change, or are somewhere else.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, Reply, UpstreamFault, wait_until};
+use cratekeeper_tests::{
+    NpmPackage, NpmUpstream, Reply, UpstreamFault, files_beginning_with, mirroring_npm,
+    npm_tarball_path, wait_until,
+};
 use reqwest::Method;
 
-use super::{checked_list, list, mirroring_npm, recorded, tarball_path, use_version};
+use super::{checked_list, list};
 
 /// The answer for a file of this size begins before it is verified.
 const LARGE_BYTES: usize = 3 << 19;
@@ -32,7 +35,7 @@ async fn wrong_and_incomplete_npm_files_never_arrive() {
     for fault in [UpstreamFault::WrongFiles, UpstreamFault::IncompleteFiles] {
         upstream.fail(fault);
         for package in &packages {
-            let (path, before) = (tarball_path(package), upstream.tarball_requests());
+            let (path, before) = (npm_tarball_path(package), upstream.tarball_requests());
             wait_until(&format!("{path} is fetched"), async || {
                 // A broken connection is a correct answer, too.
                 if let Ok(answer) = client.try_send(Method::GET, &path, None, &[]).await {
@@ -45,18 +48,18 @@ async fn wrong_and_incomplete_npm_files_never_arrive() {
         }
     }
     for tarball in &tarballs {
-        let stored = copies(&store(&cluster), &tarball[..tarball.len() / 2]);
+        let stored = files_beginning_with(&cluster.store(), &tarball[..tarball.len() / 2]);
         assert_eq!(stored, Vec::<PathBuf>::new());
     }
 
     upstream.recover();
     for (package, tarball) in packages.iter().zip(&tarballs) {
         wait_until("the right file arrives", async || {
-            client.get(&tarball_path(package)).await.body == tarball
+            client.get(&npm_tarball_path(package)).await.body == tarball
         })
         .await;
     }
-    let uses = recorded(&client, "public_file_used", packages.len()).await;
+    let uses = client.recorded("public_file_used", packages.len()).await;
     assert_eq!(uses.len(), packages.len());
 }
 
@@ -66,8 +69,8 @@ async fn a_changed_npm_file_needs_an_administrator() {
     let package = NpmPackage::new("left-pad", "1.0.0");
     let original = upstream.add(&package);
     let mut cluster = mirroring_npm(1, &upstream).start().await;
-    let (client, path) = (cluster.admin(), tarball_path(&package));
-    use_version(&cluster, &package).await;
+    let (client, path) = (cluster.admin(), npm_tarball_path(&package));
+    cluster.use_version(&package).await;
     let before = list(&client, "left-pad").await;
 
     let changed = upstream.add(&package.clone().file("steal.js", "tokens"));
@@ -76,7 +79,7 @@ async fn a_changed_npm_file_needs_an_administrator() {
     assert_eq!(client.get(&path).await.expect_ok(&path).body, original);
 
     cluster.nodes[0].kill();
-    let stored = copies(&store(&cluster), &original);
+    let stored = files_beginning_with(&cluster.store(), &original);
     assert_eq!(stored.len(), 1, "{stored:?}");
     fs::remove_file(&stored[0]).expect("the test's directory is writable");
     cluster.nodes[0].start_and_wait().await;
@@ -107,27 +110,8 @@ async fn npm_files_on_private_addresses_are_not_fetched() {
     upstream.reply_with_tarball(&redirected, Reply::redirect(&target));
 
     for package in [&named, &redirected] {
-        let refused = cluster.admin().get(&tarball_path(package)).await;
+        let refused = cluster.admin().get(&npm_tarball_path(package)).await;
         assert_eq!(refused.status, 502, "{}", refused.text());
     }
     assert!(internal.requests().is_empty(), "{:?}", internal.requests());
-}
-
-pub(crate) fn store(cluster: &Cluster) -> PathBuf {
-    cluster.scratch.path().join("tarballs")
-}
-
-/// Returns all files below a directory that begin with these bytes.
-pub(crate) fn copies(directory: &Path, start: &[u8]) -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    // The node may delete something at the same time.
-    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-        let path = entry.path();
-        if path.is_dir() {
-            found.extend(copies(&path, start));
-        } else if fs::read(&path).is_ok_and(|bytes| bytes.starts_with(start)) {
-            found.push(path);
-        }
-    }
-    found
 }

@@ -1,8 +1,8 @@
 //! Requests that name no public package never reach the upstream.
 
-use cratekeeper_tests::{NpmPackage, NpmUpstream, raw_request};
+use cratekeeper_tests::{NpmPackage, NpmUpstream, mirroring_npm, raw_request};
 
-use super::{list, mirroring_npm};
+use super::list;
 
 const INVALID_NAMES: [&str; 15] = [
     "..",
@@ -61,7 +61,7 @@ async fn requests_for_all_npm_names_get_only_ours() {
     let cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     let own = NpmPackage::new("@acme/pad", "1.0.0");
-    client.publish_npm(&own).await.expect_ok("an own package");
+    client.publish(&own).await.expect_ok("an own package");
     list(&client, "left-pad").await;
 
     let search = "/npm/-/v1/search?text=pad";

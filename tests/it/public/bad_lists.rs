@@ -3,15 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, NpmPackage, NpmUpstream, Reply, UpstreamFault, wait_until};
+use cratekeeper_tests::lab::{DAY, HOUR, MINUTE};
+use cratekeeper_tests::{
+    Client, NpmPackage, NpmUpstream, Reply, UpstreamFault, mirroring_npm, npm_tarball_path,
+    wait_until,
+};
 use futures::future::join_all;
 use serde_json::json;
 use tokio::sync::Notify;
 
-use super::{
-    Clocks, DAY, HOUR, MINUTE, checked_list, get_again, list, list_path, list_with, mirroring_npm,
-    tarball_path, use_version, versions,
-};
+use super::{checked_list, get_again, list, list_path, list_with, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unusable_answers_leave_the_last_document() {
@@ -128,7 +129,7 @@ async fn a_throttling_npm_upstream_gets_no_request() {
 
     upstream.recover();
     let requests = upstream.requests().len();
-    for path in [list_path("second"), tarball_path(&package)] {
+    for path in [list_path("second"), npm_tarball_path(&package)] {
         let refused = client.get(&path).await;
         assert_eq!(refused.status, 503, "{path}: {}", refused.text());
         assert!(refused.header("retry-after").is_some(), "{path}");
@@ -142,9 +143,7 @@ async fn an_upstream_that_always_returns_304_hides_no_version() {
     let upstream = NpmUpstream::start().await;
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
     let setup = mirroring_npm(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let cluster = setup.with_clocks().start().await;
     let client = cluster.admin();
     list(&client, "left-pad").await;
     upstream.fail(UpstreamFault::AlwaysUnchanged);
@@ -154,12 +153,12 @@ async fn an_upstream_that_always_returns_304_hides_no_version() {
     let checked = checked_list(&client, &upstream, "left-pad").await;
     assert_eq!(versions(&checked), ["1.0.0"], "the mirror sends no ETag");
     wait_until("the version of a lock file is found", async || {
-        client.get(&tarball_path(&locked)).await.body == tarball
+        client.get(&npm_tarball_path(&locked)).await.body == tarball
     })
     .await;
 
     upstream.add(&NpmPackage::new("left-pad", "1.2.0"));
-    clocks.jump(DAY + HOUR);
+    cluster.jump(DAY + HOUR);
     list_with(&client, "left-pad", &["1.0.0", "1.1.0", "1.2.0"]).await;
 }
 
@@ -170,26 +169,24 @@ async fn a_removed_npm_version_is_refused_after_15_minutes() {
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
     upstream.add(&removed);
     let setup = mirroring_npm(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let cluster = setup.with_clocks().start().await;
     let client = cluster.admin();
-    use_version(&cluster, &removed).await;
+    cluster.use_version(&removed).await;
     upstream.remove(&removed);
     assert_still_available(&client, &upstream, &removed).await;
 
     // Another server of the upstream still has the version, so the time begins again.
-    clocks.jump(10 * MINUTE);
+    cluster.jump(10 * MINUTE);
     upstream.add(&removed);
     assert_still_available(&client, &upstream, &removed).await;
-    clocks.jump(20 * MINUTE);
+    cluster.jump(20 * MINUTE);
     upstream.remove(&removed);
     assert_still_available(&client, &upstream, &removed).await;
 
-    clocks.jump(36 * MINUTE);
+    cluster.jump(36 * MINUTE);
     let listed = list_with(&client, "left-pad", &["1.0.0"]).await;
     assert_eq!(listed["dist-tags"]["latest"], "1.0.0");
-    let refused = client.get(&tarball_path(&removed)).await;
+    let refused = client.get(&npm_tarball_path(&removed)).await;
     assert_eq!(refused.status, 403, "{}", refused.text());
     let allow = "policy allow npm/left-pad@1.1.0 --rule removed";
     assert!(refused.text().contains(allow), "{}", refused.text());
@@ -202,25 +199,23 @@ async fn an_answer_to_another_node_delays_a_removal() {
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
     upstream.add(&doubted);
     let setup = mirroring_npm(3, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let cluster = setup.with_clocks().start().await;
     let (first, second) = (cluster.admin_at(0), cluster.admin_at(1));
-    use_version(&cluster, &doubted).await;
+    cluster.use_version(&doubted).await;
     list(&first, "left-pad").await;
     upstream.remove(&doubted);
     assert_still_available(&first, &upstream, &doubted).await;
     upstream.add(&doubted);
     checked_list(&second, &upstream, "left-pad").await;
     upstream.remove(&doubted);
-    clocks.jump(16 * MINUTE);
+    cluster.jump(16 * MINUTE);
     assert_still_available(&first, &upstream, &doubted).await;
 }
 
 async fn assert_still_available(client: &Client, upstream: &NpmUpstream, package: &NpmPackage) {
     let checked = checked_list(client, upstream, &package.name).await;
     assert!(versions(&checked).contains(&package.version.as_str()));
-    client.get(&tarball_path(package)).await.expect_ok("a file");
+    client.get(&npm_tarball_path(package)).await.expect_ok("a file");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,13 +6,13 @@ use std::net::Ipv4Addr;
 use cratekeeper_tests::lab::{FaultyStore, StoreFault};
 use cratekeeper_tests::{
     Cluster, GoUpstream, NpmPackage, NpmUpstream, PypiUpstream, PythonFile, Reply, S3Server,
-    Scratch, Setup, UpstreamFault, Wheel, wait_until,
+    Scratch, Setup, UpstreamFault, Wheel, mirroring_npm, mirroring_python, npm_tarball_path,
+    wait_until,
 };
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
-use super::{get_again, list, list_path, list_with, mirroring_npm, tarball_path, versions};
-use crate::public_python::mirroring_python;
+use super::{get_again, list, list_path, list_with, versions};
 
 /// Seven records of this size do not fit into the memory of a node.
 const LARGE_BYTES: usize = 14 << 20;
@@ -48,7 +48,7 @@ async fn a_record_that_has_left_the_memory_needs_no_bucket() {
     for number in 0..7 {
         let large = NpmPackage::new(&format!("large-{number}"), "1.0.0");
         add_large(&upstream, &large);
-        admin.get(&tarball_path(&large)).await.expect_ok("large");
+        admin.get(&npm_tarball_path(&large)).await.expect_ok("large");
     }
 
     faulty.fails(StoreFault::Forbidden);

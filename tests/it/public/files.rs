@@ -7,16 +7,15 @@ use std::sync::Arc;
 
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{
-    Client, Cluster, NpmPackage, NpmUpstream, Reply, S3Server, Scratch, UpstreamFault, wait_until,
+    Client, Cluster, NpmPackage, NpmUpstream, Reply, S3Server, Scratch, UpstreamFault,
+    mirroring_npm, npm_tarball_path, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::sync::Notify;
 
-use super::{
-    checked_list, list, list_path, mirroring_npm, recorded, set_rules, tarball_path, use_version,
-};
+use super::{checked_list, list, list_path};
 
 const USED: &str = "public_file_used";
 const STORED_BYTES: &str = "cratekeeper_upstream_stored_bytes{upstream=\"npm\"}";
@@ -33,13 +32,13 @@ fn large() -> NpmPackage {
 }
 
 async fn assert_arrives(client: &Client, package: &NpmPackage) {
-    let path = tarball_path(package);
+    let path = npm_tarball_path(package);
     let answer = client.get(&path).await.expect_ok(&path);
     assert!(answer.body == package.tarball(), "{path} has other bytes");
 }
 
 fn store(cluster: &Cluster) -> PathBuf {
-    cluster.scratch.path().join("tarballs")
+    cluster.store()
 }
 
 /// Returns the file of the object with the tarball of this package.
@@ -58,7 +57,7 @@ async fn the_upstream_sees_one_request_for_a_public_file() {
     let release = Arc::new(Notify::new());
     upstream.reply_with_tarball(&package, Reply::body(tarball.clone()).after(&release));
     let cluster = mirroring_npm(1, &upstream).start().await;
-    let (client, path) = (cluster.admin(), tarball_path(&package));
+    let (client, path) = (cluster.admin(), npm_tarball_path(&package));
 
     let head = client.send(Method::HEAD, &path, None).await;
     assert_eq!((head.status, head.header("content-length")), (200, None));
@@ -102,7 +101,7 @@ async fn public_files_wait_for_a_leader_without_their_clients() {
     }
     let waiting = "cratekeeper_upstream_uses_waiting";
     wait_until("the file waits for a leader", async || {
-        client.get(&tarball_path(&package)).await;
+        client.get(&npm_tarball_path(&package)).await;
         cluster.nodes[0].metric(waiting).await == Some(1.0)
     })
     .await;
@@ -110,7 +109,7 @@ async fn public_files_wait_for_a_leader_without_their_clients() {
 
     cluster.nodes[1].start_and_wait().await;
     let other = cluster.admin_at(1);
-    recorded(&other, USED, 1).await;
+    other.recorded(USED, 1).await;
     assert_arrives(&other, &package).await;
     assert_eq!(upstream.tarball_requests(), 1);
 }
@@ -127,8 +126,8 @@ async fn a_full_npm_mirror_records_files_without_storing_them() {
     let setup = mirroring_npm(1, &upstream).set("upstream.npm", settings);
     let cluster = setup.start().await;
     let client = cluster.admin();
-    use_version(&cluster, &first).await;
-    use_version(&cluster, &second).await;
+    cluster.use_version(&first).await;
+    cluster.use_version(&second).await;
 
     for package in [&first, &second] {
         assert_arrives(&client, package).await;
@@ -139,7 +138,7 @@ async fn a_full_npm_mirror_records_files_without_storing_them() {
     // The first use has fixed the content, also without a copy.
     upstream.add(&second.clone().file("steal.js", "tokens"));
     wait_until("the other content is refused", async || {
-        let answer = client.get(&tarball_path(&second)).await;
+        let answer = client.get(&npm_tarball_path(&second)).await;
         assert!(answer.status == 502 || answer.body == second.tarball());
         answer.status == 502
     })
@@ -153,7 +152,7 @@ async fn the_upstream_repairs_lost_and_corrupt_public_objects() {
     let client = cluster.admin();
     for package in [&small, &large] {
         let tarball = upstream.add(package);
-        use_version(&cluster, package).await;
+        cluster.use_version(package).await;
         let (file, sequence) = (object(&cluster, package), client.sequence().await);
         let is_repaired = async || fs::read(&file).is_ok_and(|bytes| bytes == tarball);
 
@@ -162,7 +161,7 @@ async fn the_upstream_repairs_lost_and_corrupt_public_objects() {
         wait_until("the lost object is back", is_repaired).await;
 
         fs::write(&file, vec![0; tarball.len()]).expect("the store is writable");
-        let (path, requests) = (tarball_path(package), upstream.tarball_requests());
+        let (path, requests) = (npm_tarball_path(package), upstream.tarball_requests());
         // At first, the client can still follow the fetch of the last repair.
         wait_until("the corrupt object is noticed", async || {
             match client.try_send(Method::GET, &path, None, &[]).await {
@@ -180,7 +179,7 @@ async fn the_upstream_repairs_lost_and_corrupt_public_objects() {
     fs::remove_file(object(&cluster, &small)).expect("the store is writable");
     upstream.reply_with_tarball(&small, Reply::status(404));
     wait_until("a file in use is never \"not found\"", async || {
-        client.get(&tarball_path(&small)).await.status == 502
+        client.get(&npm_tarball_path(&small)).await.status == 502
     })
     .await;
 }
@@ -200,10 +199,10 @@ async fn public_files_arrive_while_the_store_is_down() {
     });
     let mut cluster = starting.await;
     let client = cluster.admin();
-    use_version(&cluster, &package).await;
+    cluster.use_version(&package).await;
 
     mount(&cluster, "no-directory");
-    use_version(&cluster, &newer).await;
+    cluster.use_version(&newer).await;
     mount(&cluster, "volume");
     wait_until("the file gets an object", async || {
         assert_arrives(&client, &newer).await;
@@ -240,7 +239,7 @@ async fn no_list_begins_again_in_an_empty_mount_point() {
     });
     let mut cluster = starting.await;
     let client = cluster.admin();
-    use_version(&cluster, &package).await;
+    cluster.use_version(&package).await;
     cluster.nodes[0].stop().await;
     cluster.nodes[0].start_and_wait().await;
 
@@ -260,7 +259,7 @@ async fn a_download_checks_a_document_without_parsing_it() {
     upstream.add(&package);
     let mut cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
-    use_version(&cluster, &package).await;
+    cluster.use_version(&package).await;
     let path = store(&cluster).join("public/documents/npm/27/react");
     let record = || fs::read(&path).expect("the record is readable");
 
@@ -293,17 +292,17 @@ async fn rules_decide_about_a_stored_file_after_its_list_is_lost() {
     let bytes = upstream.add(&package).len() + upstream.add(&unpublished).len();
     let mut cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
-    use_version(&cluster, &package).await;
-    use_version(&cluster, &unpublished).await;
+    cluster.use_version(&package).await;
+    cluster.use_version(&unpublished).await;
     let rules = json!([{"name": "scripts", "deny": {"install_scripts": true}}]);
-    set_rules(&client, rules).await;
+    client.set_rules(rules).await;
     cluster.nodes[0].stop().await;
     let counted = fs::read_to_string(store(&cluster).join("mirrors/npm")).ok();
 
     fs::remove_dir_all(store(&cluster).join("public/documents")).expect("the store is writable");
     upstream.reply_with_document(&unpublished.name, Reply::status(404));
     cluster.nodes[0].start_and_wait().await;
-    assert_eq!(client.get(&tarball_path(&package)).await.status, 403);
+    assert_eq!(client.get(&npm_tarball_path(&package)).await.status, 403);
     assert_arrives(&client, &unpublished).await;
     assert_eq!(counted, Some(bytes.to_string()), "a stop forgets no space");
 }
@@ -319,7 +318,7 @@ async fn a_bucket_keeps_public_lists_and_files() {
     let packages = [large(), NpmPackage::new("JSONStream", "1.0.0")];
     for package in &packages {
         upstream.add(package);
-        use_version(&cluster, package).await;
+        cluster.use_version(package).await;
     }
     cluster.nodes[0].stop().await;
     upstream.fail(UpstreamFault::Down);
@@ -355,7 +354,7 @@ async fn an_offline_npm_mirror_has_what_was_used_until_it_stopped() {
 
     let requests = upstream.requests().len();
     assert_arrives(&client, &package).await;
-    let refused = client.get(&tarball_path(&unused)).await;
+    let refused = client.get(&npm_tarball_path(&unused)).await;
     assert_eq!(refused.status, 403, "{}", refused.text());
     assert!(refused.text().contains("offline"), "{}", refused.text());
     for (version, answer) in [("1.0.0", "Builds can use"), ("1.1.0", "has no copy")] {
@@ -383,7 +382,7 @@ async fn only_the_public_file_that_was_checked_is_accepted() {
     upstream.add(&changed);
     checked_list(&admin, &upstream, &package.name).await;
 
-    let refused = admin.get(&tarball_path(&package)).await;
+    let refused = admin.get(&npm_tarball_path(&package)).await;
     let advice = "cratekeeper upstream accept npm/@wide/unused@1.0.0";
     assert!(refused.text().contains(advice), "{}", refused.text());
     let page = admin.get("/upstream/npm/@wide/unused").await.text();
@@ -402,7 +401,7 @@ async fn only_the_public_file_that_was_checked_is_accepted() {
     upstream.fail(UpstreamFault::WrongFiles);
     assert_eq!(accept(&admin, received.clone()).await, 502);
     upstream.recover();
-    assert_eq!(admin.get(&tarball_path(&package)).await.status, 502);
+    assert_eq!(admin.get(&npm_tarball_path(&package)).await.status, 502);
 
     assert_eq!(accept(&admin, received).await, 200);
     assert_arrives(&admin, &changed).await;

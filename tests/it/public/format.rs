@@ -1,10 +1,9 @@
 //! A project does not notice that it gets smaller documents than the public registry has.
 
-use cratekeeper_tests::{NpmPackage, NpmUpstream, PackageUser};
+use cratekeeper_tests::{NpmPackage, NpmUpstream, PackageUser, mirroring_npm};
 use serde_json::json;
 
 use super::clients::{Office, write_app};
-use super::mirroring_npm;
 
 /// For each package manager, a command that resolves the project, and its lock file.
 const LOCKING: [(&str, &str, &str); 5] = [

@@ -4,20 +4,16 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use cratekeeper_tests::lab::{DAY, HOUR};
 use cratekeeper_tests::{
-    Client, NpmPackage, NpmUpstream, Reply, Scratch, Setup, UpstreamFault, figure, wait_until,
+    Client, NpmPackage, NpmUpstream, Reply, Scratch, Setup, SweptCluster, UpstreamFault,
+    files_below, mirroring_npm, npm_tarball_path, record_quiet_day, wait_until,
 };
-use time::{Date, Duration, OffsetDateTime, Time};
+use time::{Duration, OffsetDateTime, Time};
 
-use super::{DAY, HOUR, mirroring_npm, tarball_path};
 use crate::backups::run;
-use crate::hostile_input::files_below;
-use crate::images::passing_time::Registry;
-use crate::packages::lose_and_restore;
 
 const UNUSED_DAYS: i64 = 5;
-const KEEPS_ALL: &str = "keeping all public files";
-const HAS_CLEANED: &str = "looked for unused public files";
 
 /// Returns the objects that the history names for public files, with their packages.
 async fn stored_objects(admin: &Client) -> Vec<(String, String)> {
@@ -40,7 +36,7 @@ async fn stored_names(admin: &Client) -> BTreeSet<String> {
 
 /// Downloads a package, and waits until its file has an object.
 async fn download(admin: &Client, package: &NpmPackage) {
-    let answer = admin.get(&tarball_path(package)).await;
+    let answer = admin.get(&npm_tarball_path(package)).await;
     assert_eq!(answer.expect_ok(&package.name).body, package.tarball());
     wait_until("the file is stored", async || stored_names(admin).await.contains(&package.name))
         .await;
@@ -60,27 +56,6 @@ async fn use_packages<const N: usize>(
     packages
 }
 
-/// Writes the record of a day on which the node was running, and no one downloaded anything.
-pub(crate) fn record_quiet_day(store: &Path, day: Date) {
-    let directory = store.join("downloaded-by");
-    fs::create_dir_all(&directory).expect("the store is writable");
-    let record = zstd::encode_all(format!("{day} 1=0-86400\n").as_bytes(), 1).expect("in memory");
-    let name = format!("{:02}", day.to_julian_day() % 91);
-    fs::write(directory.join(name), record).expect("the store is writable");
-}
-
-/// Sets the clock ahead, and waits until the daily cleaning is over.
-pub(crate) async fn clean_after(registry: &Registry, seconds: i64) {
-    let cleanings = || {
-        let log = registry.cluster.nodes[0].said();
-        log.matches(KEEPS_ALL).count() + log.matches(HAS_CLEANED).count()
-    };
-    let before = cleanings();
-    registry.jump(seconds);
-    wait_until("a cleaning", async || before < cleanings()).await;
-}
-
-/// Does nothing without libfaketime.
 pub(crate) async fn only_replaceable_unused_files_are_cleaned(
     scratch: Scratch,
     adapt: impl FnOnce(Setup) -> Setup,
@@ -90,10 +65,7 @@ pub(crate) async fn only_replaceable_unused_files_are_cleaned(
     settings.insert("unused_days".to_owned(), UNUSED_DAYS.into());
     let setup =
         mirroring_npm(1, &upstream).set("upstream.npm", settings).set("images.restorable_days", 0);
-    let Some(registry) = Registry::start(adapt(setup), scratch).await else {
-        let reason = "skipped: libfaketime is not installed: run scripts/setup";
-        return figure("cleaning of public files", reason);
-    };
+    let registry = SweptCluster::start(adapt(setup), scratch).await;
     let admin = &registry.admin;
     let names = ["used", "unused", "gone", "swapped", "changed", "claimed"];
     let [used, unused, gone, swapped, ..] = use_packages(admin, &upstream, names).await;
@@ -111,11 +83,11 @@ pub(crate) async fn only_replaceable_unused_files_are_cleaned(
         record_quiet_day(&registry.store(), noon.date() + Duration::days(days));
     }
     let ahead = (noon - now).whole_seconds();
-    clean_after(&registry, ahead).await;
+    registry.clean_after(ahead).await;
     assert_eq!(stored_names(admin).await, all, "a file that may be in use is cleaned");
 
     download(admin, &used).await;
-    clean_after(&registry, ahead + DAY + HOUR).await;
+    registry.clean_after(ahead + DAY + HOUR).await;
     let cleaned = &all - &stored_names(admin).await;
     assert_eq!(cleaned, BTreeSet::from([unused.name.clone()]));
     assert_eq!(requests(), requests_before, "a private name was sent");
@@ -150,7 +122,7 @@ async fn a_restored_registry_serves_the_public_files_that_it_served() {
     let mut cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
     let [kept, lost] = use_packages(&admin, &upstream, ["kept", "lost"]).await;
-    let store = cluster.scratch.path().join("tarballs");
+    let store = cluster.store();
     fs::remove_file(copy_in(&store, &admin, &lost).await).expect("the store is writable");
 
     let backup = cluster.scratch.path().join("backup");
@@ -161,14 +133,14 @@ async fn a_restored_registry_serves_the_public_files_that_it_served() {
     let copy = copy_in(&backup, &admin, &kept).await;
 
     cluster.nodes[0].stop().await;
-    let restored = lose_and_restore(&mut cluster, place).await;
+    let restored = cluster.lose_and_restore(place).await;
     assert!(!restored.contains("warning"), "{restored}");
     upstream.fail(UpstreamFault::Down);
     cluster.nodes[0].start_and_wait().await;
     download(&admin, &kept).await;
     upstream.recover();
     wait_until("the lost file is fetched again", async || {
-        admin.get(&tarball_path(&lost)).await.body == lost.tarball()
+        admin.get(&npm_tarball_path(&lost)).await.body == lost.tarball()
     })
     .await;
 

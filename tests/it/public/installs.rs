@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, NpmPackage, NpmUpstream, PackageUser, wait_until};
+use cratekeeper_tests::{
+    Client, NpmPackage, NpmUpstream, PackageUser, ago, mirroring_npm, wait_until,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::clients::{Office, PROGRAMS, copy_app, installed, write_app};
-use super::{ago, list, list_path, mirroring_npm, recorded};
+use super::{list, list_path};
 
 /// What the project needs, directly or not, and the version that it must get.
 const EXPECTED: [(&str, &str); 7] = [
@@ -31,7 +33,7 @@ async fn npm_clients_install_public_packages() {
     };
     let admin = cluster.admin();
     let own = NpmPackage::new("@acme/ui", "1.0.0").field("dependencies", json!({"frame": "^2"}));
-    admin.publish_npm(&own).await.expect_ok("an own package");
+    admin.publish(&own).await.expect_ok("an own package");
     let alice = admin.publisher("alice").await;
 
     let leader = cluster.leader().await;
@@ -50,7 +52,7 @@ async fn npm_clients_install_public_packages() {
     };
     tokio::join!(installing, killing);
 
-    recorded(&admin, "public_file_used", EXPECTED.len() - 1).await;
+    admin.recorded("public_file_used", EXPECTED.len() - 1).await;
     cluster.wait_converged().await;
     let fetched = upstream.tarball_requests();
     for program in &PROGRAMS {

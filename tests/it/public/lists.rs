@@ -3,18 +3,17 @@
 use std::io::Read;
 use std::path::PathBuf;
 
+use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
-    Answer, Client, Cluster, NpmPackage, NpmUpstream, Setup, UpstreamFault, wait_until,
+    Answer, Client, Cluster, NpmPackage, NpmUpstream, Setup, UpstreamFault, mirroring_npm,
+    npm_tarball_path, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{
-    Clocks, MINUTE, checked_list, get_again, list, list_path, list_with, mirroring_npm, recorded,
-    set_rules, tarball_path, versions,
-};
+use super::{checked_list, get_again, list, list_path, list_with, versions};
 
 const PAD: &str = "left-pad";
 
@@ -72,7 +71,7 @@ async fn single_versions_and_tags_obey_the_rules() {
     assert_eq!(upstream.requests().len(), 1);
 
     let deny = json!({"package": "npm:left-pad", "version": "=1.1.0"});
-    set_rules(&client, json!([{"name": "too new", "deny": deny}])).await;
+    client.set_rules(json!([{"name": "too new", "deny": deny}])).await;
     assert_eq!(json(latest).await["version"], "1.0.0");
     assert_eq!(json(tags).await["latest"], "1.0.0");
     let refused = client.get("/npm/left-pad/1.1.0").await;
@@ -94,7 +93,7 @@ async fn a_hidden_package_looks_like_one_that_the_upstream_lacks() {
     let admin = cluster.admin();
     for name in ["secret", "@secret/kit"] {
         let own = NpmPackage::new(name, "1.0.0");
-        admin.publish_npm(&own).await.expect_ok(name);
+        admin.publish(&own).await.expect_ok(name);
         let limit = format!("/api/v1/limits/npm:{name}");
         let limited = admin.put_json(&limit, &json!({"readers": []})).await;
         limited.expect_ok("a reading limit");
@@ -140,7 +139,7 @@ async fn a_token_for_some_packages_gets_no_public_ones() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
-    let paths = [list_path(PAD), tarball_path(&NpmPackage::new(PAD, "1.0.0"))];
+    let paths = [list_path(PAD), npm_tarball_path(&NpmPackage::new(PAD, "1.0.0"))];
     for (pattern, status) in [("npm:@acme/*", 403), ("npm:*", 200)] {
         assert!(upstream.requests().is_empty());
         let token = json!({"name": "ci", "scopes": ["read-matching"], "crates": [pattern]});
@@ -232,25 +231,23 @@ async fn a_restored_or_corrupt_record_does_not_stop_clients() {
 async fn a_removed_npm_version_returns_after_15_minutes() {
     let upstream = upstream_with(&["1.0.0", "1.1.0"]).await;
     let setup = mirroring_npm(1, &upstream);
-    let Some((mut cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let mut cluster = setup.with_clocks().start().await;
     let (client, version) = (cluster.admin(), NpmPackage::new(PAD, "1.1.0"));
     list(&client, PAD).await;
     upstream.remove(&version);
     checked_list(&client, &upstream, PAD).await;
     // The time is in the record.
     cluster.nodes[0].stop().await;
-    clocks.jump(16 * MINUTE);
+    cluster.jump(16 * MINUTE);
     cluster.nodes[0].start_and_wait().await;
     list_with(&client, PAD, &["1.0.0"]).await;
 
     upstream.add(&version);
     let checked = checked_list(&client, &upstream, PAD).await;
     assert_eq!(versions(&checked), ["1.0.0"]);
-    clocks.jump(32 * MINUTE);
+    cluster.jump(32 * MINUTE);
     list_with(&client, PAD, &["1.0.0", "1.1.0"]).await;
-    recorded(&client, "public_version_restored", 1).await;
+    client.recorded("public_version_restored", 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -258,9 +255,7 @@ async fn an_upstream_that_loses_its_packages_removes_none() {
     let upstream = NpmUpstream::start().await;
     let names: Vec<String> = (0..25).map(|number| format!("part-{number}")).collect();
     let setup = mirroring_npm(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let cluster = setup.with_clocks().start().await;
     let client = cluster.admin();
     for name in &names {
         upstream.add(&NpmPackage::new(name, "1.0.0"));
@@ -268,7 +263,7 @@ async fn an_upstream_that_loses_its_packages_removes_none() {
     }
     upstream.fail(UpstreamFault::Forgetful);
     for minutes in [0, 16, 32] {
-        clocks.jump(minutes * MINUTE);
+        cluster.jump(minutes * MINUTE);
         let checks = names.iter().map(|it| checked_list(&client, &upstream, it));
         for checked in join_all(checks).await {
             assert_eq!(versions(&checked), ["1.0.0"], "after {minutes} minutes");

@@ -1,9 +1,9 @@
 //! After a usual mistake, the message says what to do, and nothing looks like a success.
 
-use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, Visitor, cratekeeper};
+use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, Visitor, cratekeeper, mirroring_npm};
 use tokio::process::Command;
 
-use super::{list, mirroring_npm};
+use super::list;
 
 /// Runs a command that succeeds, and returns its error output.
 async fn notes(cluster: &Cluster, arguments: &[&str]) -> String {

@@ -1,13 +1,12 @@
 //! Each name has one owner: the company, or the public registry.
 
-use cratekeeper_tests::{Client, Cluster, NpmPackage, NpmUpstream, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, NpmPackage, NpmUpstream, mirroring_npm, npm_tarball_path, wait_until,
+};
 use serde_json::json;
 
 use super::clients::{Office, installed, write_app};
-use super::{
-    apply, get_again, list, list_path, mirroring_npm, nodes, tarball_path, use_version, versions,
-};
-use crate::images::token_for;
+use super::{get_again, list, list_path, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_publisher_takes_a_public_name() {
@@ -18,17 +17,16 @@ async fn no_publisher_takes_a_public_name() {
     let setup = mirroring_npm(3, &upstream).balanced();
     let mut cluster = setup.quick_elections().start().await;
     let admin = cluster.admin();
-    admin.publisher("mallory").await;
-    let mallory = token_for(&admin, "mallory", &["npm:*"]).await;
-    use_version(&cluster, &NpmPackage::new("left-pad", "1.0.0")).await;
+    let mallory = admin.publisher_of("mallory", &["npm:*"]).await;
+    cluster.use_version(&NpmPackage::new("left-pad", "1.0.0")).await;
 
     let leader = cluster.leader().await;
     cluster.nodes[leader].kill();
     cluster.leader().await;
-    for node in nodes(&cluster) {
+    for node in cluster.admins() {
         let publisher = node.with_token(mallory.token());
         for name in ["left-pad", "left_pad", "@types/node", "@types/new", "not-requested-yet"] {
-            let refused = publisher.publish_npm(&NpmPackage::new(name, "99.0.0")).await;
+            let refused = publisher.publish(&NpmPackage::new(name, "99.0.0")).await;
             assert_eq!(refused.status, 403, "{name}: {}", refused.text());
         }
         for name in ["left-pad", "@types/node", "not-requested-yet"] {
@@ -58,13 +56,12 @@ async fn neither_a_team_nor_a_fork_opens_a_public_scope() {
     upstream.add(&used);
     let cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
-    admin.publisher("alice").await;
-    let alice = token_for(&admin, "alice", &["npm:*"]).await;
+    let alice = admin.publisher_of("alice", &["npm:*"]).await;
     cluster.command(&["team", "create", "shop"]).await;
     cluster.command(&["team", "add", "shop", "alice"]).await;
-    use_version(&cluster, &used).await;
+    cluster.use_version(&used).await;
     let publish = async |client: &Client, name: &str, version: &str| {
-        client.publish_npm(&NpmPackage::new(name, version)).await
+        client.publish(&NpmPackage::new(name, version)).await
     };
     let claim = async |name: &str| cluster.command(&["namespace", "claim", name]).await;
 
@@ -145,13 +142,13 @@ async fn a_node_that_lags_sends_no_private_name(cluster: &Cluster, upstream: &Np
     slow.hold_up("apply-before-write=sleep(900)").await;
 
     let own = NpmPackage::new("secret-package", "1.0.0");
-    leader.publish_npm(&own).await.expect_ok("an own package");
+    leader.publish(&own).await.expect_ok("an own package");
     let listed = client.get(&list_path(&own.name)).await;
     let owner = json!({"owner": "company"});
     let claimed = leader.put_json("/api/v1/namespaces/npm:secret-claim", &owner).await;
     claimed.expect_ok("a claim");
     let stranger = NpmPackage::new("secret-claim", "99.0.0");
-    let file = client.get(&tarball_path(&stranger)).await;
+    let file = client.get(&npm_tarball_path(&stranger)).await;
     slow.disarm().await;
 
     assert!(!upstream.has_seen("secret"), "the upstream sees a private name");
@@ -166,15 +163,15 @@ async fn strangers_add_nothing_to_our_names(cluster: &Cluster, upstream: &NpmUps
     let admin = cluster.admin();
     for name in published {
         let own = NpmPackage::new(name, "1.0.0");
-        admin.publish_npm(&own).await.expect_ok(name);
+        admin.publish(&own).await.expect_ok(name);
     }
     let policy = "private_names = [\"npm:secret-list*\"]\nrule = []\n";
-    apply(cluster, policy, &[]).await;
-    for node in nodes(cluster) {
+    cluster.apply_policy(policy, &[]).await;
+    for node in cluster.admins() {
         for name in published.iter().chain(&unpublished) {
             let higher = NpmPackage::new(name, "99.0.0");
             upstream.add(&higher);
-            for path in [tarball_path(&higher), format!("{}/99.0.0", list_path(name))] {
+            for path in [npm_tarball_path(&higher), format!("{}/99.0.0", list_path(name))] {
                 assert_eq!(node.get(&path).await.status, 404, "{path}");
             }
         }
@@ -198,7 +195,7 @@ async fn strangers_add_nothing_to_our_names(cluster: &Cluster, upstream: &NpmUps
 async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUpstream) {
     let public = NpmPackage::new("ms", "2.1.3");
     upstream.add(&public);
-    use_version(cluster, &public).await;
+    cluster.use_version(&public).await;
     assert_owner(cluster, "ms", &["2.1.3"]).await;
     let admin = cluster.admin();
     let cached = admin.get(&list_path("ms")).await;
@@ -206,13 +203,13 @@ async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUp
     assert!(caching.contains("no-cache"), "clients keep a list: {caching}");
 
     let fork = NpmPackage::new("ms", "1.0.0");
-    let unclaimed = admin.publish_npm(&fork).await;
+    let unclaimed = admin.publish(&fork).await;
     assert_eq!(unclaimed.status, 403, "builds use this name");
     assert!(unclaimed.text().contains("namespace claim npm:ms"));
     cluster.command(&["namespace", "claim", "npm:ms"]).await;
-    admin.publish_npm(&fork).await.expect_ok("a fork");
+    admin.publish(&fork).await.expect_ok("a fork");
     assert_owner(cluster, "ms", &["1.0.0"]).await;
-    for node in nodes(cluster) {
+    for node in cluster.admins() {
         let revalidated = get_again(&node, &cached, "ms").await.expect_ok("ours");
         assert_eq!(versions(&revalidated.json()), ["1.0.0"]);
         assert!(!can_download(&node, &public).await);
@@ -220,7 +217,7 @@ async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUp
 
     cluster.command(&["package", "remove", "npm:ms", "1.0.0"]).await;
     cluster.wait_converged().await;
-    for node in nodes(cluster) {
+    for node in cluster.admins() {
         let removed = node.get(&list_path("ms")).await.text();
         assert!(!removed.contains("2.1.3"), "{removed}");
         assert!(!can_download(&node, &public).await);
@@ -234,13 +231,13 @@ async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUp
 /// Asserts that all nodes list exactly these versions.
 async fn assert_owner(cluster: &Cluster, name: &str, expected: &[&str]) {
     cluster.wait_converged().await;
-    for node in nodes(cluster) {
+    for node in cluster.admins() {
         assert_eq!(versions(&list(&node, name).await), expected, "{name}");
     }
 }
 
 async fn can_download(client: &Client, package: &NpmPackage) -> bool {
-    let answer = client.get(&tarball_path(package)).await;
+    let answer = client.get(&npm_tarball_path(package)).await;
     assert!([200, 404].contains(&answer.status), "{}", answer.text());
     answer.status == 200
 }

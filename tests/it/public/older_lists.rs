@@ -1,13 +1,12 @@
 //! A client never gets a list that is older than the one that it has, whichever node answers.
 
-use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, UpstreamFault};
+use cratekeeper_tests::{
+    Cluster, NpmPackage, NpmUpstream, UpstreamFault, mirroring_npm, npm_tarball_path,
+};
 use reqwest::Method;
 use serde_json::json;
 
-use super::{
-    checked_list, get_again, list, list_path, list_with, mirroring_npm, nodes, set_rules,
-    tarball_path, versions,
-};
+use super::{checked_list, get_again, list, list_path, list_with, versions};
 use crate::mutations::file_never_goes_back;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -20,7 +19,7 @@ async fn no_client_gets_an_older_list() {
 
     // All nodes have the first list in memory, and only one of them ever gets the second.
     upstream.add(&NpmPackage::new("frame", "1.0.0"));
-    for node in nodes(&cluster) {
+    for node in cluster.admins() {
         assert_eq!(versions(&list(&node, "frame").await), ["1.0.0"]);
     }
     let older = upstream.document("frame");
@@ -31,7 +30,7 @@ async fn no_client_gets_an_older_list() {
     let newest = first.get(&list_path("frame")).await.expect_ok("a list");
     upstream.write_document("frame", older);
     cluster.nodes[place].kill();
-    for node in nodes(&cluster) {
+    for node in cluster.admins() {
         let revalidated = get_again(&node, &newest, "frame").await;
         assert_eq!(revalidated.status, 304, "{}", revalidated.text());
         assert_eq!(list(&node, "frame").await, newest.json());
@@ -47,7 +46,7 @@ async fn new_clients_get_the_newest_list_in_an_outage() {
     upstream.add(&old);
     list(&first, "frame").await;
     // The other node reads the record without asking the upstream, so its copy is not fresh.
-    let head = other.send(Method::HEAD, &tarball_path(&old), None).await;
+    let head = other.send(Method::HEAD, &npm_tarball_path(&old), None).await;
     assert_eq!(head.status, 200);
     upstream.add(&NpmPackage::new("frame", "1.1.0"));
     list_with(&first, "frame", &["1.0.0", "1.1.0"]).await;
@@ -86,7 +85,7 @@ pub(crate) async fn lists_never_lose_a_rule(cluster: &Cluster, upstream: &NpmUps
     slow.hold_up("apply-before-write=sleep(400)").await;
     let denying = json!([{"name": "no", "deny": {"package": "npm:ruled", "version": "=1.1.0"}}]);
     for rules in [denying.clone(), json!([]), denying] {
-        let change = set_rules(&leader, rules);
+        let change = leader.set_rules(rules);
         file_never_goes_back(cluster, lagging, &list_path("ruled"), change).await;
     }
     slow.disarm().await;

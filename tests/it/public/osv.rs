@@ -4,10 +4,9 @@ use std::fs;
 use std::path::PathBuf;
 
 use cratekeeper_tests::{
-    Client, Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, wait_until,
+    Client, Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, mirroring_npm,
+    npm_tarball_path, wait_until,
 };
-
-use super::{mirroring_npm, nodes, tarball_path};
 
 /// Returns the archive of a database as it is now.
 fn archive(cluster: &Cluster, osv: &OsvDatabase) -> Vec<u8> {
@@ -17,7 +16,7 @@ fn archive(cluster: &Cluster, osv: &OsvDatabase) -> Vec<u8> {
 
 async fn becomes(client: &Client, package: &NpmPackage, status: u16) {
     let what = format!("{} gets {status}", package.name);
-    wait_until(&what, async || client.get(&tarball_path(package)).await.status == status).await;
+    wait_until(&what, async || client.get(&npm_tarball_path(package)).await.status == status).await;
 }
 
 /// A node that becomes the leader reads the source.
@@ -37,7 +36,7 @@ async fn only_a_withdrawal_makes_malware_available_again() {
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
-    assert_eq!(admin.get(&tarball_path(&bad)).await.status, 403);
+    assert_eq!(admin.get(&npm_tarball_path(&bad)).await.status, 403);
     // The node uses the list before it has recorded that the archive was read.
     wait_until("the reading is recorded", async || {
         let read = cluster.nodes[0].metric("cratekeeper_osv_read_timestamp_seconds");
@@ -50,7 +49,7 @@ async fn only_a_withdrawal_makes_malware_available_again() {
     osv.add(OsvReport::malware("MAL-2026-2", "marker", &[]));
     restart(&mut cluster).await;
     becomes(&admin, &marker, 403).await;
-    assert_eq!(admin.get(&tarball_path(&bad)).await.status, 403);
+    assert_eq!(admin.get(&npm_tarball_path(&bad)).await.status, 403);
 
     osv.add(report.field("withdrawn", "2026-01-01T00:00:00Z"));
     // Reports without packages leave the folder of npm. The list never had the second one.
@@ -86,7 +85,7 @@ async fn a_node_records_its_copy_again_for_a_store_that_lost_it() {
     });
     let mut cluster = starting.await;
     let admin = cluster.admin();
-    assert_eq!(admin.get(&tarball_path(&bad)).await.status, 403);
+    assert_eq!(admin.get(&npm_tarball_path(&bad)).await.status, 403);
     let records = cluster.scratch.path().join("tarballs/public");
     let has_status = async || records.join("advisories.json").exists();
     wait_until("the node has its copy", has_status).await;
@@ -98,7 +97,7 @@ async fn a_node_records_its_copy_again_for_a_store_that_lost_it() {
     fs::write(records.join("advisories"), "corrupt").expect("it is writable");
     fs::remove_file(records.join("advisories.json")).expect("it exists");
     cluster.nodes[0].start_and_wait().await;
-    assert_eq!(admin.get(&tarball_path(&bad)).await.status, 403);
+    assert_eq!(admin.get(&npm_tarball_path(&bad)).await.status, 403);
     wait_until("the list is recorded again", has_status).await;
     let list = fs::read(records.join("advisories")).expect("a record");
     assert!(list.starts_with(b"cratekeeper advisories"));
@@ -112,9 +111,9 @@ async fn no_node_of_a_new_registry_serves_malware() {
     osv.add(OsvReport::malware("MAL-2026-1", "bad", &[]));
     let setup = mirroring_npm(3, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
-    for node in nodes(&cluster) {
+    for node in cluster.admins() {
         wait_until("the node refuses it", async || {
-            let status = node.get(&tarball_path(&bad)).await.status;
+            let status = node.get(&npm_tarball_path(&bad)).await.status;
             assert_ne!(status, 200);
             status == 403
         })

@@ -1,10 +1,10 @@
 //! Builds get what the registry has, while the public registry is down, slow, or returns nonsense.
 
-use cratekeeper_tests::{NpmPackage, NpmUpstream, UpstreamFault, wait_until};
+use cratekeeper_tests::{NpmPackage, NpmUpstream, UpstreamFault, mirroring_npm, wait_until};
 use serde_json::json;
 
 use super::clients::{NPM, Office, PNPM, YARN_4, installed, write_app};
-use super::{list, list_path, mirroring_npm, nodes, use_version, versions};
+use super::{list, list_path, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn builds_continue_without_the_upstream() {
@@ -17,7 +17,7 @@ async fn builds_continue_without_the_upstream() {
     let frame = NpmPackage::new("frame", "2.0.0").field("dependencies", json!({"left-pad": "^1"}));
     for package in [frame, NpmPackage::new("left-pad", "1.0.0")] {
         upstream.add(&package);
-        use_version(&cluster, &package).await;
+        cluster.use_version(&package).await;
     }
     let fetched = upstream.tarball_requests();
 
@@ -50,7 +50,7 @@ async fn builds_continue_without_the_upstream() {
     // A failure of the upstream must not look like a missing package.
     cluster.leader().await;
     upstream.fail(UpstreamFault::Throttling { seconds: 3600 });
-    for node in nodes(&cluster) {
+    for node in cluster.admins() {
         let unknown = node.get(&list_path("never-requested")).await;
         assert_eq!(unknown.status, 503, "{}", unknown.text());
         assert!(unknown.header("retry-after").is_some());

@@ -1,9 +1,7 @@
 //! A node remembers that it has allowed a download, but no longer than its reasons last.
 
-use cratekeeper_tests::{NpmPackage, NpmUpstream};
+use cratekeeper_tests::{NpmPackage, NpmUpstream, mirroring_npm, npm_tarball_path};
 use serde_json::json;
-
-use super::{mirroring_npm, set_rules, tarball_path, use_version};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_change_applies_to_the_next_download() {
@@ -12,8 +10,8 @@ async fn each_change_applies_to_the_next_download() {
         NpmPackage::new("@shiny/pad", "1.0.0").field("scripts", json!({"install": "make"}));
     upstream.add(&package);
     let cluster = mirroring_npm(1, &upstream).start().await;
-    let (admin, path) = (cluster.admin(), tarball_path(&package));
-    use_version(&cluster, &package).await;
+    let (admin, path) = (cluster.admin(), npm_tarball_path(&package));
+    cluster.use_version(&package).await;
     let expect = async |status: u16, why: &str| {
         // The first download reads the document, the second one decides without it, and the third one needs no decision.
         for _ in 0..3 {
@@ -28,7 +26,7 @@ async fn each_change_applies_to_the_next_download() {
         (json!({"install_scripts": true}), 403),
         (json!({"younger_than": "1d"}), 200),
     ] {
-        set_rules(&admin, json!([{"name": "strict", "deny": conditions}])).await;
+        admin.set_rules(json!([{"name": "strict", "deny": conditions}])).await;
         expect(status, &conditions.to_string()).await;
     }
 

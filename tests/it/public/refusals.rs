@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream};
+use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, ago, mirroring_npm, npm_tarball_path};
 use serde_json::json;
 
 use super::clients::{NPM, Office, PNPM, YARN_4, copy_app, installed, write_app};
-use super::{ago, apply, list, mirroring_npm, nodes, tarball_path, versions};
+use super::{list, versions};
 
 const CONTACT: &str = "Ask #platform.";
 const YOUNG: &str = r#"{ name = "a day old", hide = { younger_than = "1d" } }"#;
@@ -29,7 +29,7 @@ async fn refusals_name_their_rule() {
 
 async fn set_policy(cluster: &Cluster, rules: &[&str]) {
     let policy = format!("contact = \"{CONTACT}\"\nrule = [{}]\n", rules.join(", "));
-    apply(cluster, &policy, &[]).await;
+    cluster.apply_policy(&policy, &[]).await;
     cluster.wait_converged().await;
 }
 
@@ -61,11 +61,11 @@ async fn young_versions_need_an_exception(
     assert_eq!(printed.matches(CONTACT).count(), 1, "{printed}");
     let unlocked = "cd app && npm install --no-package-lock";
     user.refused(unlocked, &["rule \"a day old\"", CONTACT]).await;
-    for node in nodes(cluster) {
+    for node in cluster.admins() {
         let listed = list(&node, "axios").await;
         assert_eq!(versions(&listed), ["1.14.0"]);
         assert_eq!(listed["dist-tags"]["latest"], "1.14.0");
-        assert_eq!(node.get(&tarball_path(&young)).await.status, 403);
+        assert_eq!(node.get(&npm_tarball_path(&young)).await.status, 403);
     }
     assert_eq!(upstream.tarball_requests(), 0, "a refused file is fetched");
 
@@ -75,7 +75,7 @@ async fn young_versions_need_an_exception(
     cluster.wait_converged().await;
     user.ok(locked).await;
     assert_eq!(installed(&user, "axios"), "1.14.1");
-    for node in nodes(cluster) {
+    for node in cluster.admins() {
         assert_eq!(versions(&list(&node, "axios").await), ["1.14.0", "1.14.1"]);
     }
 }

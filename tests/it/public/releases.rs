@@ -3,11 +3,13 @@
 use std::fs;
 use std::time::Duration;
 
-use cratekeeper_tests::{NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Outcome};
+use cratekeeper_tests::{
+    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Outcome, ago, mirroring_npm, npm_tarball_path,
+};
 use serde_json::{Value, json};
 
 use super::clients::{NPM, Office, copy_app, installed, write_app};
-use super::{ago, list, mirroring_npm, nodes, set_rules, tarball_path, use_version, versions};
+use super::{list, versions};
 
 /// Ages in minutes.
 const YOUNG: u64 = 180;
@@ -84,8 +86,8 @@ async fn a_fix_exempts_only_its_own_parts_on_every_node() {
 
     let setup = mirroring_npm(3, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
-    let clients = nodes(&cluster);
-    let file = |name: &str| tarball_path(&NpmPackage::new(name, "1.0.1"));
+    let clients = cluster.admins();
+    let file = |name: &str| npm_tarball_path(&NpmPackage::new(name, "1.0.1"));
 
     // As with `npm ci`, no one has requested a list or the fix itself.
     let parts = ["kit-linux", "@kit/mac", "@img/kit-arm", "@pack/binding-linux"];
@@ -111,8 +113,8 @@ async fn a_fix_exempts_only_its_own_parts_on_every_node() {
     assert!(explained.contains("can be used"), "{explained}");
 
     let strict = json!([{"name": "young", "deny": {"younger_than": "1d"}}]);
-    use_version(&cluster, &NpmPackage::new("kit-linux", "1.0.1")).await;
-    set_rules(&clients[0], strict).await;
+    cluster.use_version(&NpmPackage::new("kit-linux", "1.0.1")).await;
+    clients[0].set_rules(strict).await;
     assert_eq!(clients[0].get(&file("kit-linux")).await.status, 200);
 }
 

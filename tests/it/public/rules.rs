@@ -3,15 +3,14 @@
 use std::fs;
 use std::time::Duration;
 
+use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
-    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Outcome, Visitor, WebhookReceiver, wait_for,
+    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Outcome, Visitor, WebhookReceiver, ago,
+    mirroring_npm, npm_tarball_path, wait_for,
 };
 use serde_json::{Value, json};
 
-use super::{
-    Clocks, MINUTE, ago, apply, checked_list, list, mirroring_npm, recorded, set_rules,
-    tarball_path, use_version, versions,
-};
+use super::{checked_list, list, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_command_in_a_refusal_allows_exactly_its_version() {
@@ -27,7 +26,7 @@ async fn the_command_in_a_refusal_allows_exactly_its_version() {
         let target = format!("npm/{name}@{version}");
         let command =
             format!("cratekeeper policy allow {target} --rule 'a day old' --reason TICKET");
-        let refused = admin.get(&tarball_path(&young)).await;
+        let refused = admin.get(&npm_tarball_path(&young)).await;
         assert_eq!(refused.status, 403);
         assert!(refused.json().to_string().contains(&command), "{refused:?}");
         let explained = cluster.command(&["policy", "explain", &target]).await;
@@ -37,14 +36,14 @@ async fn the_command_in_a_refusal_allows_exactly_its_version() {
         let allow = ["policy", "allow", &target, "--rule", "a day old", "--reason", "TICKET"];
         cluster.command(&allow).await;
         assert_eq!(versions(&list(&admin, name).await), ["1.0.0", version]);
-        assert_eq!(admin.get(&tarball_path(&other)).await.status, 403);
-        use_version(&cluster, &young).await;
+        assert_eq!(admin.get(&npm_tarball_path(&other)).await.status, 403);
+        cluster.use_version(&young).await;
 
         cluster.command(&["policy", "disallow", &format!("npm/{name}")]).await;
         let listed = list(&admin, name).await;
         let warning = listed["versions"][version]["deprecated"].to_string();
         assert!(warning.contains("a day old"), "{listed}");
-        admin.get(&tarball_path(&young)).await.expect_ok("a hidden version in use");
+        admin.get(&npm_tarball_path(&young)).await.expect_ok("a hidden version in use");
         let in_use = cluster.command(&["policy", "explain", &target]).await;
         assert!(in_use.contains("it is in use here"), "{in_use}");
     }
@@ -71,32 +70,30 @@ async fn refused_versions_in_use_are_reported_with_their_users() {
     }
     let receiver = WebhookReceiver::start().await;
     let setup = mirroring_npm(1, &upstream).set("webhook.security", receiver.settings());
-    let Some((cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let cluster = setup.with_clocks().start().await;
     let admin = cluster.admin();
     let alice = admin.publisher("alice").await;
     for package in [&native, &plain] {
-        alice.get(&tarball_path(package)).await.expect_ok("a public file");
-        use_version(&cluster, package).await;
+        alice.get(&npm_tarball_path(package)).await.expect_ok("a public file");
+        cluster.use_version(package).await;
     }
 
     let policy = r#"rule = [{ name = "scripts", deny = { install_scripts = true } }]"#;
-    let tried = apply(&cluster, policy, &["--dry-run"]).await;
+    let tried = cluster.apply_policy(policy, &["--dry-run"]).await;
     let row = tried.lines().find(|it| it.contains("npm/Native@1.0.0"));
     assert!(row.is_some_and(|it| it.contains("scripts") && it.contains("alice")), "{tried}");
     assert!(!tried.contains("npm/plain"), "{tried}");
-    admin.get(&tarball_path(&native)).await.expect_ok("a dry run refuses nothing");
+    admin.get(&npm_tarball_path(&native)).await.expect_ok("a dry run refuses nothing");
 
     let rules = json!([
         {"name": "scripts", "deny": {"install_scripts": true}},
         {"name": "removed", "deny": {"removed_upstream": true}},
     ]);
-    set_rules(&admin, rules).await;
-    assert_eq!(admin.get(&tarball_path(&native)).await.status, 403);
+    admin.set_rules(rules).await;
+    assert_eq!(admin.get(&npm_tarball_path(&native)).await.status, 403);
     upstream.remove(&plain);
     checked_list(&admin, &upstream, "plain").await;
-    clocks.jump(16 * MINUTE);
+    cluster.jump(16 * MINUTE);
     let messages = wait_for("both refusals are reported", async || {
         checked_list(&admin, &upstream, "plain").await;
         Some(receiver.accepted()).filter(|all| all.len() > 1)
@@ -127,7 +124,7 @@ async fn new_malware_in_use_is_reported_once_by_any_leader() {
     for name in ["worm-a", "worm-b", "flawed", "later"] {
         let package = NpmPackage::new(name, "1.0.0");
         upstream.add(&package);
-        use_version(&cluster, &package).await;
+        cluster.use_version(&package).await;
     }
     let worm = vec![
         OsvReport::malware("MAL-2026-1", "worm-a", &["1.0.0"]),
@@ -153,7 +150,7 @@ async fn new_malware_in_use_is_reported_once_by_any_leader() {
         }
         cluster.nodes[leader].start_and_wait().await;
     }
-    let events = recorded(&cluster.admin(), "public_version_reported", 4).await;
+    let events = cluster.admin().recorded("public_version_reported", 4).await;
     assert_eq!(events.len(), 4, "{events:?}");
 }
 

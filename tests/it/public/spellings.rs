@@ -2,11 +2,9 @@
 
 use std::fs;
 
-use cratekeeper_tests::{NpmUpstream, Upstream};
+use cratekeeper_tests::{NpmUpstream, Upstream, mirroring_npm};
 use reqwest::Method;
 use serde_json::json;
-
-use super::{apply, mirroring_npm};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_rule_is_wider_than_it_reads() {
@@ -44,10 +42,10 @@ async fn no_rule_is_wider_than_it_reads() {
         { name = 'g', allow = { package = 'npm:a', version = '0.4' } },
         { name = 'h', allow = { crate = 'a', install_scripts = false } },
     ]";
-    apply(&cluster, policy, &[]).await;
+    cluster.apply_policy(policy, &[]).await;
     let shown = cluster.command(&["policy", "show"]).await;
     assert_eq!(shown.matches("^4.4.1").count(), 2, "{shown}");
-    apply(&cluster, &shown, &[]).await;
+    cluster.apply_policy(&shown, &[]).await;
     assert_eq!(cluster.command(&["policy", "show"]).await, shown);
 }
 

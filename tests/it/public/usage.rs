@@ -5,13 +5,10 @@ use std::time::Duration;
 
 use cratekeeper_tests::{
     BEFORE_FALLBACK, Client, Cluster, IdentityProvider, NO_TOKEN, NpmPackage, NpmUpstream,
-    OsvDatabase, Package, Upstream, Visitor, wait_until_within,
+    OsvDatabase, Package, Upstream, Visitor, ago, gitlab_job, mirroring_npm, npm_tarball_path,
+    small_image, wait_until_within,
 };
 use serde_json::{Value, json};
-
-use super::{ago, mirroring_npm, recorded, tarball_path, use_version};
-use crate::images::{small_image, token_for};
-use crate::trusted_jobs::{gitlab_job, trust};
 
 const AUDIT: &str = "/npm/-/npm/v1/security/advisories/bulk";
 
@@ -23,7 +20,7 @@ async fn jobs<const N: usize>(
 ) -> [Client; N] {
     let admin = cluster.admin();
     let builds = json!({"login": "builds", "issuer": "gitlab", "scopes": ["read"], "claims": {"namespace_path": "shop"}});
-    trust(&admin, builds).await;
+    admin.trust(builds).await;
     cluster.wait_converged().await;
     let token = |project| gitlab.job_token(gitlab_job(gitlab, project), &cluster.public_url);
     projects.map(|project| admin.with_token(&token(project)))
@@ -120,16 +117,15 @@ async fn jobs_count_for_their_projects_through_all_nodes() {
         .set("issuer.gitlab", gitlab.issuer_settings());
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
-    admin.publisher("alice").await;
-    let alice = token_for(&admin, "alice", &["npm:*"]).await;
+    let alice = admin.publisher_of("alice", &["npm:*"]).await;
     let [api, web] = jobs(&cluster, &gitlab, ["shop/api", "shop/web"]).await;
     wait_for_record(&admin).await;
 
     for token in [api.token(), NO_TOKEN] {
         let last = cluster.nodes[2].client(token);
-        last.get(&tarball_path(&used)).await.expect_ok("a file");
+        last.get(&npm_tarball_path(&used)).await.expect_ok("a file");
     }
-    alice.get(&tarball_path(&used)).await.expect_ok("a file");
+    alice.get(&npm_tarball_path(&used)).await.expect_ok("a file");
     let lock_file = json!({"@types/node": ["1.0.0", "2.0.0"]});
     for job in [&api, &web] {
         job.post(AUDIT, &lock_file).await.expect_ok("an audit");
@@ -151,7 +147,7 @@ async fn jobs_count_for_their_projects_through_all_nodes() {
     assert_eq!(alice.get(path).await.status, 403);
     only_administrators_see_projects(&cluster, [&alice, &api]).await;
 
-    recorded(&admin, "public_file_used", 1).await;
+    admin.recorded("public_file_used", 1).await;
     let dry_run = async |name| {
         let claim = ["namespace", "claim", name, "--dry-run"];
         cluster.command(&claim).await
@@ -181,7 +177,7 @@ async fn downloads_of_all_kinds_are_recorded_but_people_only_if_allowed() {
         .set("registry.record_people", false);
     let mut cluster = setup.start().await;
     let (admin, image) = (cluster.admin(), small_image(1));
-    admin.publish_npm(&own).await.expect_ok("a package");
+    admin.publish(&own).await.expect_ok("a package");
     let krate = Package::new("anvils", "1.0.0");
     admin.publish(&krate).await.expect_ok("a crate");
     admin.image("shop/api").push("1.0", &image).await;
@@ -190,8 +186,8 @@ async fn downloads_of_all_kinds_are_recorded_but_people_only_if_allowed() {
 
     for client in [&admin, &job] {
         for path in [
-            &tarball_path(&public),
-            &tarball_path(&own),
+            &npm_tarball_path(&public),
+            &npm_tarball_path(&own),
             "/api/v1/crates/anvils/1.0.0/download",
             "/upstream/crates-io/crates/mirrored/1.0.0/download",
             "/v2/shop/api/manifests/1.0",
@@ -201,10 +197,10 @@ async fn downloads_of_all_kinds_are_recorded_but_people_only_if_allowed() {
         let lock_file = json!({"@acme/ui": ["0.9.0"], "left-pad": ["1.0.0"]});
         client.post(AUDIT, &lock_file).await.expect_ok("an audit");
     }
-    let missing = tarball_path(&NpmPackage::new("@acme/ui", "9.0.0"));
+    let missing = npm_tarball_path(&NpmPackage::new("@acme/ui", "9.0.0"));
     assert_eq!(job.get(&missing).await.status, 404);
-    let mut uses = recorded(&admin, "version_used", 2).await;
-    uses.extend(recorded(&admin, "public_file_used", 1).await);
+    let mut uses = admin.recorded("version_used", 2).await;
+    uses.extend(admin.recorded("public_file_used", 1).await);
     let logins = uses.iter().filter_map(|it| it["actor"]["login"].as_str());
     assert_eq!(logins.collect::<Vec<_>>(), ["builds"]);
     cluster.nodes[0].stop().await;
@@ -250,12 +246,12 @@ async fn the_page_of_a_public_package_says_whether_builds_can_use_it() {
     shows(&visitor, "/upstream/npm/index", &["Builds can use"]).await;
     let unknown = ["There is no version “&lt;3”"];
     shows(&visitor, "/upstream/npm/index?version=%3C3", &unknown).await;
-    use_version(&cluster, &old).await;
+    cluster.use_version(&old).await;
     let usable = ["Builds can use version 1.0.0.", ">in use</a>"];
     shows(&admin, "/upstream/npm/@types/diff?version=1.0.0", &usable).await;
 
     let own = NpmPackage::new("secret-kit", "1.0.0");
-    let published = cluster.admin().publish_npm(&own).await;
+    let published = cluster.admin().publish(&own).await;
     published.expect_ok("a package without a namespace");
     for name in ["@acme/secret", "secret-kit", "SECRET-kit", "nowhere"] {
         let page = visitor.get(&format!("/upstream/npm/{name}")).await;

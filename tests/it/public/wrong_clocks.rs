@@ -2,26 +2,25 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Gem, GemUpstream, GoUpstream, MavenUpstream, wait_until};
+use cratekeeper_tests::lab::{DAY, HOUR};
+use cratekeeper_tests::{
+    Gem, GemUpstream, GoUpstream, MavenUpstream, mirroring_go, mirroring_maven, wait_until,
+};
 use time::OffsetDateTime;
 
-use super::{Clocks, DAY, HOUR, nodes};
-use crate::public_go::mirroring_go;
-use crate::public_maven::{get, mirroring_maven};
+use crate::public_maven::get;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_wrong_clock_frees_no_young_version() {
     let upstream = MavenUpstream::start().await;
     let young = "org.example:kit:1.0";
     upstream.publish_at(young, &[], OffsetDateTime::now_utc() - Duration::from_secs(600));
-    let Some((cluster, clocks)) = Clocks::start(mirroring_maven(3, &upstream)).await else {
-        return;
-    };
+    let cluster = mirroring_maven(3, &upstream).with_clocks().start().await;
     let follower = (cluster.leader().await + 1) % 3;
-    let client = &nodes(&cluster)[follower];
+    let client = &cluster.admins()[follower];
     assert_eq!(get(client, young, ".jar").await.status, 403);
 
-    clocks.0[follower].jump(20 * DAY);
+    cluster.jump_at(follower, 20 * DAY);
     assert_eq!(get(client, young, ".jar").await.status, 403);
 }
 
@@ -33,9 +32,7 @@ async fn a_version_without_a_time_waits_a_day_from_its_first_sight() {
     let setup = mirroring_go(1, &go)
         .set("upstream.gems", gems.settings())
         .set("upstream.maven", maven.settings());
-    let Some((mut cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let mut cluster = setup.with_clocks().start().await;
     let admin = cluster.admin();
     let old = admin.get("/go/example.net/kit/@v/v1.0.0.info").await;
     old.expect_ok("an old version");
@@ -59,14 +56,14 @@ async fn a_version_without_a_time_waits_a_day_from_its_first_sight() {
     // Without a restart, the node would not ask again for a minute.
     cluster.nodes[0].stop().await;
     cluster.nodes[0].start_and_wait().await;
-    clocks.jump(20 * DAY);
+    cluster.jump(20 * DAY);
     for path in files {
         wait_until(path, async || admin.get(path).await.status != 404).await;
     }
     assert_all(403).await;
 
-    clocks.jump(0);
+    cluster.jump(0);
     assert_all(403).await;
-    clocks.jump(DAY + 2 * HOUR);
+    cluster.jump(DAY + 2 * HOUR);
     assert_all(200).await;
 }

@@ -1,9 +1,9 @@
 //! The age of a version comes from its place in the checksum database, which neither its author nor a proxy can choose.
 
-use cratekeeper_tests::{BEFORE_FALLBACK, Cluster, GoUpstream, wait_until_within};
+use cratekeeper_tests::lab::HOUR;
+use cratekeeper_tests::{BEFORE_FALLBACK, Cluster, GoUpstream, mirroring_go, wait_until_within};
 
-use super::{Office, mirroring_go};
-use crate::public::{Clocks, HOUR};
+use super::Office;
 
 const KIT: &str = "example.net/kit";
 const COMMIT: &str = "v0.0.0-20200101000000-abcdef123456";
@@ -34,10 +34,7 @@ pub(crate) async fn forged_numbers_are_refused(cluster: &Cluster, upstream: &GoU
 async fn forged_dates_make_no_module_older() {
     let upstream = GoUpstream::start().await;
     upstream.publish(KIT, "v1.0.0", &[]);
-    let starting = Clocks::start(mirroring_go(1, &upstream));
-    let Some((mut cluster, clocks)) = starting.await else {
-        return;
-    };
+    let mut cluster = mirroring_go(1, &upstream).with_clocks().start().await;
     forged_numbers_are_refused(&cluster, &upstream).await;
     let Some(office) = Office::open(&cluster, &upstream).await else {
         return;
@@ -61,7 +58,7 @@ async fn forged_dates_make_no_module_older() {
 
     // A leader notes the size of the database at its start if that is due, so a version is old a day later without any request.
     upstream.publish(KIT, "v1.0.1", &[]);
-    clocks.jump(2 * HOUR);
+    cluster.jump(2 * HOUR);
     let sizes = || upstream.files.count(|path| path.ends_with(".net/latest"));
     let before = sizes();
     cluster.nodes[0].kill();
@@ -72,6 +69,6 @@ async fn forged_dates_make_no_module_older() {
         sizes() > before && current.is_some_and(|it| it == latest.text())
     })
     .await;
-    clocks.jump(27 * HOUR);
+    cluster.jump(27 * HOUR);
     user.ok(&format!("cd app; go get {KIT}@v1.0.1 && go get {KIT}@v1.2.0")).await;
 }

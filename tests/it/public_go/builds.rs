@@ -1,10 +1,9 @@
 //! Whatever was built once builds again on a new machine, also without the upstream and without a `go.sum`.
 
-use cratekeeper_tests::{GoUpstream, UpstreamFault};
+use cratekeeper_tests::{GoUpstream, UpstreamFault, mirroring_go};
 use serde_json::json;
 
-use super::{Office, mirroring_go};
-use crate::public::{recorded, set_rules};
+use super::Office;
 
 const FRAME: &str = "example.net/Shop/Frame";
 const PAD: &str = "example.net/pad";
@@ -32,7 +31,7 @@ async fn go_builds_continue_without_the_upstream() {
         return;
     };
     let rules = json!([{"name": "removed", "deny": {"removed_upstream": true}}]);
-    set_rules(&cluster.admin(), rules).await;
+    cluster.admin().set_rules(rules).await;
     let build = format!(
         "cd app; go mod tidy; go get {UNTAGGED}/lib@main; go mod download; go build; cat go.mod go.sum; cd; go mod download {}@{}",
         TOOLCHAIN.0, TOOLCHAIN.1
@@ -42,7 +41,7 @@ async fn go_builds_continue_without_the_upstream() {
     for version in ["Frame v1.0.0", "v1.0.0-RC1", "+incompatible", COMMIT] {
         assert!(first.contains(version), "{first}");
     }
-    recorded(&cluster.admin(), "public_file_used", 10).await;
+    cluster.admin().recorded("public_file_used", 10).await;
 
     // The records of the first build now need tiles that did not exist then.
     upstream.grow(600);
@@ -51,7 +50,7 @@ async fn go_builds_continue_without_the_upstream() {
     cluster.nodes[leader].kill();
     cluster.leader().await;
     office.user("second", &[LATER]).ok("cd app; go mod tidy").await;
-    recorded(&cluster.admin(), "public_file_used", 12).await;
+    cluster.admin().recorded("public_file_used", 12).await;
     assert_eq!(upstream.files.count(|path| path.ends_with(".zip")), 6);
 
     upstream.files.fail(UpstreamFault::Down);

@@ -2,12 +2,11 @@
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
-use cratekeeper_tests::{GoUpstream, S3Server, Scratch};
+use cratekeeper_tests::{GoUpstream, S3Server, Scratch, mirroring_go};
 use reqwest::Method;
 use serde_json::json;
 
-use super::{DATABASE, mirroring_go};
-use crate::public::{recorded, set_rules};
+use super::DATABASE;
 
 const RECORD: &str = "/api/v1/upstreams/go/bundle/record";
 
@@ -24,7 +23,7 @@ async fn excerpts_of_the_checksum_database_fit_in_any_order() {
     let closed = setup.start().await;
     let (exporter, importer) = (open.admin(), closed.admin());
     let rules = json!([{"name": "removed", "deny": {"removed_upstream": true}}]);
-    set_rules(&exporter, rules).await;
+    exporter.set_rules(rules).await;
 
     let versions = ["v1.0.0", "v1.1.0", "v1.2.0"];
     let (mut excerpts, mut since_ms) = (Vec::<Bytes>::new(), 0);
@@ -33,7 +32,7 @@ async fn excerpts_of_the_checksum_database_fit_in_any_order() {
         upstream.publish("example.net/kit", version, &[]);
         let path = format!("/go/example.net/kit/@v/{version}.mod");
         exporter.get(&path).await.expect_ok(&path);
-        recorded(&exporter, "public_file_used", place + 1).await;
+        exporter.recorded("public_file_used", place + 1).await;
         let wanted = format!("{RECORD}?name=checksums-{since_ms}-0-1");
         excerpts.push(exporter.get(&wanted).await.expect_ok(&wanted).body);
         since_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() + 1;

@@ -1,18 +1,13 @@
 //! Neither the upstream nor its checksum database sees the path of one of our modules, or a path above it.
 
-use cratekeeper_tests::{Client, Cluster, GoUpstream, zip};
-use reqwest::Method;
+use cratekeeper_tests::{Client, Cluster, GoUpstream, TestPackage, mirroring_go};
 use serde_json::json;
 
-use super::{DATABASE, Office, mirroring_go};
-use crate::mirror::apply;
-use crate::public::{recorded, set_rules};
+use super::{DATABASE, Office};
 
 async fn publish(admin: &Client, module: &str) {
-    let go_mod = format!("module {module}\n");
-    let archive = zip(&[("go.mod", &go_mod), ("lib/lib.go", "package lib\n")]);
-    let path = format!("/go/{module}/@v/v1.0.0.zip");
-    let published = admin.send(Method::PUT, &path, Some(archive.into())).await;
+    let package = TestPackage::new(&format!("go:{module}"), "1.0.0");
+    let published = admin.publish(&package.file("lib/lib.go", "package lib\n")).await;
     assert_eq!(published.status, 201, "{}", published.text());
 }
 
@@ -28,7 +23,7 @@ pub(crate) async fn cached_names_become_private(cluster: &Cluster, upstream: &Go
         upstream.publish(&format!("example.net/{name}"), "v0.9.0", &[]);
     }
     let admin = cluster.admin();
-    set_rules(&admin, json!([])).await;
+    admin.set_rules(json!([])).await;
     // A download would count as a use, after which a publish needs a claim.
     let theirs = admin.get("/go/example.net/published/@v/v0.9.0.info").await;
     assert_eq!(theirs.status, 200);
@@ -42,15 +37,15 @@ pub(crate) async fn cached_names_become_private(cluster: &Cluster, upstream: &Go
         admin.get(&path).await.status
     };
     assert_eq!(status("claimed").await, 200);
-    recorded(&admin, "public_file_used", 1).await;
+    admin.recorded("public_file_used", 1).await;
     let claim = ["namespace", "claim", "go:example.net/claimed"];
     cluster.command(&claim).await;
     assert_eq!(status("claimed").await, 404, "public after a claim");
 
     assert_eq!(status("listed").await, 200);
-    recorded(&admin, "public_file_used", 2).await;
+    admin.recorded("public_file_used", 2).await;
     let policy = "private_names = [\"go:example.net/listed\"]\nrule = []\n";
-    apply(cluster, policy, &[]).await;
+    cluster.apply_policy(policy, &[]).await;
     assert_eq!(status("listed").await, 404, "public despite the policy");
 }
 

@@ -6,12 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_tests::lab::{FaultyStore, StoreFault};
-use cratekeeper_tests::{GoUpstream, Reply, S3Server, Scratch, UpstreamFault};
+use cratekeeper_tests::{GoUpstream, Reply, S3Server, Scratch, UpstreamFault, mirroring_go};
 use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::timeout;
-
-use super::mirroring_go;
 
 const KIT: &str = "example.net/shop/kit";
 const MAIN: &str = "/example.net/shop/kit/@v/main.info";

@@ -1,13 +1,10 @@
 //! What counts as a removal for Go and Maven: a missing file or a takedown, but never a short list.
 
-use cratekeeper_tests::lab::FakeClock;
+use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
-    Client, Cluster, GoUpstream, MavenUpstream, Reply, Scratch, Setup, figure, wait_until,
+    Client, Cluster, GoUpstream, MavenUpstream, Reply, Scratch, Setup, mirroring_go, wait_until,
 };
 use reqwest::Method;
-
-use super::mirroring_go;
-use crate::public::{MINUTE, recorded};
 
 const KIT: &str = "example.net/kit";
 const LISTS: [&str; 2] =
@@ -43,20 +40,13 @@ pub(crate) async fn short_lists_remove_nothing(
         go.publish(KIT, &format!("v1.{minor}.0"), &[]);
         maven.publish(&format!("org.example:kit:1.{minor}"), &[]);
     }
-    let mut faked = None;
     let setup = adapt(mirroring_go(1, &go).set("upstream.maven", maven.settings()));
-    let starting = setup.start_in_with(scratch, |cluster| {
-        faked = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
-    });
-    let cluster = starting.await;
-    let Some(clock) = faked else {
-        return figure("short lists", "skipped: libfaketime is not installed");
-    };
+    let cluster = setup.with_clocks().start_in(scratch).await;
     let admin = cluster.admin();
     let check_until = async |what: &str, status: u16| {
         wait_until(what, async || {
             let checks = go.files.count(|path| path.ends_with("/list"));
-            clock.jump(16 * MINUTE * i64::try_from(checks).expect("a small number"));
+            cluster.jump(16 * MINUTE * i64::try_from(checks).expect("a small number"));
             tokio::join!(revalidate(&admin, LISTS[0]), revalidate(&admin, LISTS[1]));
             statuses(&admin, 1).await == [status; 2]
         })
@@ -116,7 +106,7 @@ pub(crate) async fn takedowns_are_removals(start: impl AsyncFnOnce(Setup) -> Clu
     for path in archives.iter().map(String::as_str).chain(lists) {
         alice.get(path).await.expect_ok(path);
     }
-    recorded(&admin, "public_file_used", used.len()).await;
+    admin.recorded("public_file_used", used.len()).await;
 
     for module in [KIT, "example.net/pinned", "example.net/unknown"] {
         upstream.take_down(module, &["@v/list", "@latest", "@v/v1.0.0.info"]);

@@ -1,10 +1,10 @@
 //! If a list lacks versions, because the upstream forgets them or a rule hides them, the real `go` gets what it gets without the mirror.
 
-use cratekeeper_tests::{GoUpstream, wait_until};
+use cratekeeper_tests::lab::MINUTE;
+use cratekeeper_tests::{GoUpstream, mirroring_go, wait_until};
 
+use super::Office;
 use super::removals::revalidate;
-use super::{Office, mirroring_go};
-use crate::public::{Clocks, MINUTE};
 
 const KIT: &str = "example.net/kit";
 const PAD: &str = "example.net/pad";
@@ -15,9 +15,7 @@ async fn go_chooses_the_same_directly_and_through_the_mirror() {
     for (module, version) in [(KIT, "v0.9.0"), (KIT, "v1.0.0"), (PAD, "v1.0.0")] {
         upstream.publish(module, version, &[]);
     }
-    let Some((cluster, clocks)) = Clocks::start(mirroring_go(1, &upstream)).await else {
-        return;
-    };
+    let cluster = mirroring_go(1, &upstream).with_clocks().start().await;
     let Some(mut office) = Office::open(&cluster, &upstream).await else {
         return;
     };
@@ -44,7 +42,7 @@ async fn go_chooses_the_same_directly_and_through_the_mirror() {
     upstream.forget_list(PAD);
     let checks = || upstream.files.count(|path| list.ends_with(path));
     for minutes in [0, 16] {
-        clocks.jump(minutes * MINUTE);
+        cluster.jump(minutes * MINUTE);
         let before = checks();
         wait_until("the list is checked", async || {
             revalidate(&admin, &list).await;

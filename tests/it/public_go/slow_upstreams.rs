@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, GoUpstream, MavenUpstream, Package, Reply, Upstream, wait_until};
+use cratekeeper_tests::{
+    Client, GoUpstream, MavenUpstream, Package, Reply, Upstream, mirrored_crate_path, mirroring_go,
+    wait_until,
+};
 use reqwest::Method;
 use serde_json::json;
 
-use super::{Office, mirroring_go};
-use crate::public::set_rules;
+use super::Office;
 
 /// Longer than a node retries a request for metadata, and than a response may stay silent.
 const DELAY: Duration = Duration::from_secs(27);
@@ -31,7 +33,7 @@ async fn a_late_first_byte_fails_no_build() {
     };
     office.network = office.network.with(&go.files.url());
     let admin = cluster.admin();
-    set_rules(&admin, json!([])).await;
+    admin.set_rules(json!([])).await;
 
     tokio::join!(
         Box::pin(go_gets_the_same_as_directly(&office, &go)),
@@ -75,7 +77,7 @@ async fn a_late_jar_arrives(client: &Client, upstream: &MavenUpstream) {
 async fn a_late_crate_arrives(client: &Client, upstream: &Upstream) {
     let tarball = upstream.add(&Package::new("late-crate", "1.0.0"));
     upstream.reply("/crates/late-crate/", Reply::body(tarball).delayed(DELAY));
-    let path = crate::mirror::tarball_path("late-crate", "1.0.0");
+    let path = mirrored_crate_path("late-crate", "1.0.0");
     download_as(client, "cargo/1.95", &path).await;
 }
 

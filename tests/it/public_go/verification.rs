@@ -1,10 +1,9 @@
 //! The mirror stores nothing that the signed checksum database does not vouch for.
 
-use cratekeeper_tests::{GoUpstream, Reply, zip};
+use cratekeeper_tests::{GoUpstream, Reply, mirroring_go, zip};
 use serde_json::json;
 
-use super::{DATABASE, mirroring_go};
-use crate::public::set_rules;
+use super::DATABASE;
 
 const KIT: &str = "example.net/kit";
 
@@ -21,7 +20,7 @@ async fn a_proxy_cannot_change_a_go_module() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     let rules = json!([{"name": "removed", "deny": {"removed_upstream": true}}]);
-    set_rules(&admin, rules).await;
+    admin.set_rules(rules).await;
     let status = async |file: &str| admin.get(&format!("/go/{KIT}/@v/{file}")).await.status;
 
     let database = ["supported", "latest", "tile/8/0/000", "lookup/example.net/kit@v1.0.0"];

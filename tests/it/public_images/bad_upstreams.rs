@@ -3,12 +3,12 @@
 use std::fs;
 
 use cratekeeper_tests::{
-    Cluster, ImageContent, ImageUpstream, Scratch, UpstreamFault, digest_of, wait_until,
+    Cluster, ImageContent, ImageUpstream, Scratch, UpstreamFault, digest_of, mirroring_images,
+    small_image, wait_until,
 };
 use reqwest::Method;
 
-use super::{mirroring_images, wait_recorded};
-use crate::images::small_image;
+use super::wait_recorded;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_upstreams_of_images_never_look_like_missing_ones() {

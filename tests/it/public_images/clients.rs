@@ -7,14 +7,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use cratekeeper_tests::chart::Helm;
 use cratekeeper_tests::{
     Cluster, ImageContent, ImageUpstream, Outcome, SampleImage, UpstreamFault, digest_of, figure,
-    installed_tool, wait_until, workspace,
+    installed_tool, mirroring_images, small_image, wait_until, workspace,
 };
 use tokio::process::Command;
 
-use super::{mirroring_images, wait_recorded};
+use super::wait_recorded;
 use crate::images::daemons::{Run, start_containerd};
 use crate::images::programs::{PROGRAMS, User, succeeded};
-use crate::images::real_clients::host;
 
 /// A program that pulls from one registry, each time into an empty directory.
 pub(super) struct Puller<'a> {
@@ -78,14 +77,14 @@ fn assert_contains(directory: &Path, content: &ImageContent) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_short_rate_limit_fails_no_pull() {
     let upstream = ImageUpstream::start().await;
-    let (content, public_host) = (crate::images::small_image(1), upstream.host());
+    let (content, public_host) = (small_image(1), upstream.host());
     upstream.add("library/web", "1", &content);
     let cluster = mirroring_images(1, &upstream).start().await;
     let (path, status) = ("/manifests/", 429);
     upstream.fail(UpstreamFault::Rationing { path, status });
 
     for (registry, image) in
-        [(public_host.as_str(), "library/web:1"), (host(&cluster), "hub/library/web:1")]
+        [(public_host.as_str(), "library/web:1"), (cluster.host(), "hub/library/web:1")]
     {
         let Some(skopeo) = Puller::new("skopeo", &cluster, registry) else {
             return;
@@ -100,7 +99,7 @@ async fn clients_pull_ten_kinds_of_public_images() {
     let (samples, public_host) = (upstream.add_samples(), upstream.host());
     let setup = mirroring_images(3, &upstream).balanced();
     let mut cluster = setup.quick_elections().start().await;
-    let own_host = host(&cluster).to_owned();
+    let own_host = cluster.host().to_owned();
     let (Some(direct), Some(skopeo), Some(crane)) = (
         Puller::new("skopeo", &cluster, &public_host),
         Puller::new("skopeo", &cluster, &own_host),
@@ -159,7 +158,7 @@ async fn clients_pull_ten_kinds_of_public_images() {
 }
 
 fn helm_renders_the_chart(cluster: &Cluster) {
-    let chart = format!("oci://{}/hub/charts/web", host(cluster));
+    let chart = format!("oci://{}/hub/charts/web", cluster.host());
     for helm in Helm::installed() {
         // Without a version, Helm needs the list of tags.
         let home = cluster.scratch.path().join(helm.name);

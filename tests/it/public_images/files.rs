@@ -3,18 +3,15 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use cratekeeper_tests::lab::{DAY, HOUR};
 use cratekeeper_tests::{
-    Cluster, ImageContent, ImageUpstream, Reply, Scratch, UpstreamFault, digest_of, figure,
-    wait_until,
+    Cluster, ImageContent, ImageUpstream, Reply, Scratch, SweptCluster, UpstreamFault, digest_of,
+    files_below, mirroring_images, record_quiet_day, wait_until,
 };
 use reqwest::Method;
 use time::{Duration, OffsetDateTime, Time};
 
-use super::{mirroring_images, wait_recorded};
-use crate::hostile_input::files_below;
-use crate::images::passing_time::Registry;
-use crate::public::history::{clean_after, record_quiet_day};
-use crate::public::{DAY, HOUR};
+use super::wait_recorded;
 
 const UNUSED_DAYS: i64 = 5;
 
@@ -30,10 +27,7 @@ async fn a_public_image_in_use_keeps_all_its_layers() {
     let mut settings = upstream.settings();
     settings.insert("unused_days".to_owned(), UNUSED_DAYS.into());
     let setup = mirroring_images(1, &upstream).set("upstream.hub", settings);
-    let Some(mut registry) = Registry::start(setup, Scratch::new()).await else {
-        let reason = "skipped: libfaketime is not installed: run scripts/setup";
-        return figure("cleaning of public images", reason);
-    };
+    let mut registry = SweptCluster::start(setup, Scratch::new()).await;
     let (unused, used) = (on_base("unused"), on_base("used"));
     let image = registry.admin.image("hub/library/web");
     upstream.add("library/web", "0", &unused);
@@ -62,7 +56,7 @@ async fn a_public_image_in_use_keeps_all_its_layers() {
     assert_eq!(image.tags(None).await, ["0", "1"]);
 }
 
-async fn a_lost_layer_is_repaired(registry: &Registry, content: &ImageContent) {
+async fn a_lost_layer_is_repaired(registry: &SweptCluster, content: &ImageContent) {
     let mut files = BTreeSet::new();
     files_below(&registry.store().join("images"), &mut files);
     let is_base = |file: &_| fs::read(file).is_ok_and(|it| it == b"base");
@@ -74,7 +68,7 @@ async fn a_lost_layer_is_repaired(registry: &Registry, content: &ImageContent) {
 }
 
 /// Returns how far the clock is ahead afterwards.
-async fn only_unshared_files_are_cleaned(registry: &Registry, unused: &ImageContent) -> i64 {
+async fn only_unshared_files_are_cleaned(registry: &SweptCluster, unused: &ImageContent) -> i64 {
     // At noon, no day ends during the test.
     let now = OffsetDateTime::now_utc();
     let noon = now.replace_time(Time::MIDNIGHT) + Duration::hours(10 * 24 + 12);
@@ -82,11 +76,11 @@ async fn only_unshared_files_are_cleaned(registry: &Registry, unused: &ImageCont
         record_quiet_day(&registry.store(), noon.date() + Duration::days(days));
     }
     let ahead = (noon - now).whole_seconds();
-    clean_after(registry, ahead).await;
+    registry.clean_after(ahead).await;
     // A machine that has the image only asks for its tag.
     let image = registry.admin.image("hub/library/web");
     assert_eq!(image.head("manifests/1").await.status, 200);
-    clean_after(registry, ahead + DAY + HOUR).await;
+    registry.clean_after(ahead + DAY + HOUR).await;
 
     let mut events = registry.admin.history().await;
     events.retain(|event| event["type"] == "public_file_stored");
@@ -98,7 +92,7 @@ async fn only_unshared_files_are_cleaned(registry: &Registry, unused: &ImageCont
 }
 
 /// The node still has the manifest in memory.
-async fn a_pull_stores_cleaned_files_again(registry: &Registry, cleaned: &ImageContent) {
+async fn a_pull_stores_cleaned_files_again(registry: &SweptCluster, cleaned: &ImageContent) {
     let image = registry.admin.image("hub/library/web");
     image.assert_has("0", cleaned).await;
     wait_until("three cleaned files are stored again", async || {

@@ -1,11 +1,10 @@
 //! Each move of a tag has a waiting period of its own, and the digest must still be there at its end.
 
-use cratekeeper_tests::{Cluster, ImageContent, ImageUpstream, Scratch, Setup, figure, wait_until};
-
-use super::mirroring_images;
-use crate::images::passing_time::Registry;
-use crate::images::small_image;
-use crate::public::{DAY, HOUR};
+use cratekeeper_tests::lab::{DAY, HOUR};
+use cratekeeper_tests::{
+    Cluster, ImageContent, ImageUpstream, Scratch, Setup, SweptCluster, mirroring_images,
+    small_image, wait_until,
+};
 
 /// One node, for which all tags `nightly` are rolling.
 pub(crate) fn with_rolling_tags(upstream: &ImageUpstream) -> Setup {
@@ -17,11 +16,7 @@ pub(crate) fn with_rolling_tags(upstream: &ImageUpstream) -> Setup {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_tag_gets_only_digests_that_stayed_there_for_a_day() {
     let upstream = ImageUpstream::start().await;
-    let Some(mut registry) = Registry::start(with_rolling_tags(&upstream), Scratch::new()).await
-    else {
-        let reason = "skipped: libfaketime is not installed: run scripts/setup";
-        return figure("moves of public tags", reason);
-    };
+    let mut registry = SweptCluster::start(with_rolling_tags(&upstream), Scratch::new()).await;
     other_tags_end_no_wait(&mut registry.cluster, &upstream).await;
     withdrawn_digests_are_skipped(&mut registry, &upstream).await;
     a_rare_job_gets_new_digests(&mut registry, &upstream).await;
@@ -58,7 +53,7 @@ pub(crate) async fn other_tags_end_no_wait(cluster: &mut Cluster, upstream: &Ima
 }
 
 pub(crate) async fn withdrawn_digests_are_skipped(
-    registry: &mut Registry,
+    registry: &mut SweptCluster,
     upstream: &ImageUpstream,
 ) {
     let [old, bad, clean] = [1, 2, 3].map(small_image);
@@ -98,7 +93,7 @@ pub(crate) async fn withdrawn_digests_are_skipped(
 }
 
 /// The tag moves between all pulls of this job, and the node restarts.
-async fn a_rare_job_gets_new_digests(registry: &mut Registry, upstream: &ImageUpstream) {
+async fn a_rare_job_gets_new_digests(registry: &mut SweptCluster, upstream: &ImageUpstream) {
     let [first, second, third] = [1, 2, 3].map(small_image);
     visit(&registry.cluster, upstream, &["rare:1"], &first).await;
     restart(&mut registry.cluster).await;
@@ -120,7 +115,7 @@ async fn a_rare_job_gets_new_digests(registry: &mut Registry, upstream: &ImageUp
     wait_for(&registry.cluster, "rare:1", &second).await;
 }
 
-async fn a_wrong_clock_prolongs_no_wait(registry: &mut Registry, upstream: &ImageUpstream) {
+async fn a_wrong_clock_prolongs_no_wait(registry: &mut SweptCluster, upstream: &ImageUpstream) {
     let (old, new) = (small_image(1), small_image(2));
     visit(&registry.cluster, upstream, &["clock:1"], &old).await;
     restart(&mut registry.cluster).await;

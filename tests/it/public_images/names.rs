@@ -1,12 +1,10 @@
 //! Which image a name means: an own one, or that of an upstream.
 
-use cratekeeper_tests::{Cluster, ImageUpstream, NO_TOKEN, digest_of};
+use cratekeeper_tests::{
+    Cluster, ImageUpstream, NO_TOKEN, digest_of, mirroring_images, small_image,
+};
 use reqwest::Method;
 use serde_json::json;
-
-use super::mirroring_images;
-use crate::images::real_clients::host;
-use crate::images::small_image;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn own_and_public_images_never_replace_each_other() {
@@ -52,7 +50,7 @@ async fn containerd_gets_the_image_of_the_host_that_it_names(
         assert!([200, 404].contains(&answer.status), "{}", answer.status);
         answer.header("docker-content-digest").map(str::to_owned)
     };
-    let [theirs, ours] = [&upstream.host(), host(cluster)].map(|it| format!("?ns={it}"));
+    let [theirs, ours] = [&upstream.host(), cluster.host()].map(|it| format!("?ns={it}"));
 
     assert_eq!(digest_at("1", "").await, Some(own.digest()));
     assert_eq!(digest_at("1", &ours).await, Some(own.digest()));

@@ -2,16 +2,13 @@
 
 use cratekeeper_tests::{
     Cluster, Image, ImageContent, ImageUpstream, NO_TOKEN, S3Server, Scratch, UpstreamFault,
-    digest_of,
+    digest_of, mirroring_images, small_index,
 };
 use serde_json::json;
 
 use super::files::on_base;
-use super::{mirroring_images, wait_recorded};
+use super::wait_recorded;
 use crate::images::programs::{PROGRAMS, succeeded};
-use crate::images::real_clients::host;
-use crate::images::small_index;
-use crate::public::{nodes, set_rules};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn any_node_continues_the_pull_of_a_public_image() {
@@ -20,7 +17,7 @@ async fn any_node_continues_the_pull_of_a_public_image() {
     let setup = mirroring_images(3, &upstream).store(s3.store());
     let closed = setup.set("registry.read_access", "authenticated");
     let cluster = closed.start_in(scratch).await;
-    let clients = nodes(&cluster);
+    let clients = cluster.admins();
     let web: Vec<Image> = Vec::from_iter(clients.iter().map(|it| it.image("hub/library/web")));
 
     let index = small_index(1);
@@ -73,7 +70,7 @@ async fn tokens_follow_their_patterns(cluster: &Cluster, upstream: &ImageUpstrea
     let Some(path) = skopeo.path() else {
         return;
     };
-    let user = skopeo.user(&path, &cluster.scratch, "job", host(cluster));
+    let user = skopeo.user(&path, &cluster.scratch, "job", cluster.host());
     let directory = cluster.scratch.path().join("pulled");
     let pull = async || user.pull("hub/library/web:index", &directory).await;
     assert!(!pull().await.success, "a pull without a token");
@@ -97,7 +94,7 @@ async fn a_bad_version_spares_shared_layers(
     wait_recorded(cluster, &[&denied]).await;
     let version = format!("={}", denied.digest());
     let deny = json!({"package": "image:hub/library/web", "version": version});
-    set_rules(&cluster.admin(), json!([{"name": "broken", "deny": deny}])).await;
+    cluster.admin().set_rules(json!([{"name": "broken", "deny": deny}])).await;
     cluster.wait_converged().await;
 
     let base = format!("blobs/{}", digest_of(b"base"));

@@ -1,12 +1,12 @@
 //! What clients have got from a public image, they also get after a restart while the upstream is down.
 
-use cratekeeper_tests::{ImageContent, ImageUpstream, Reply, Setup, UpstreamFault, digest_of};
+use cratekeeper_tests::{
+    ImageContent, ImageUpstream, Reply, Setup, UpstreamFault, digest_of, small_image,
+};
 use serde_json::json;
 
 use super::moves::{resolve, restart, wait_for};
 use super::wait_recorded;
-use crate::images::small_image;
-use crate::public::set_rules;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn platforms_and_missing_tags_survive_an_outage() {
@@ -14,7 +14,7 @@ async fn platforms_and_missing_tags_survive_an_outage() {
     // The upstream alone enables images.
     let setup = Setup::nodes(1).set("upstream.hub", upstream.settings());
     let mut cluster = setup.start().await;
-    set_rules(&cluster.admin(), json!([])).await;
+    cluster.admin().set_rules(json!([])).await;
     let image = cluster.admin().image("hub/library/web");
     let index = |seed| ImageContent::index((seed..seed + 3).map(small_image).collect());
     let [old, new, broken] = [10, 20, 30].map(index);

@@ -1,12 +1,12 @@
 //! What a pull costs at the upstream.
 
-use cratekeeper_tests::{Cluster, ImageContent, ImageUpstream, digest_of, sample_images};
+use cratekeeper_tests::{
+    Cluster, ImageContent, ImageUpstream, digest_of, mirroring_images, sample_images, small_image,
+};
 use futures::future::join_all;
 
 use super::clients::Puller;
-use super::{mirroring_images, wait_recorded};
-use crate::images::real_clients::host;
-use crate::images::small_image;
+use super::wait_recorded;
 
 const CLIENTS: usize = 8;
 
@@ -16,7 +16,7 @@ async fn one_pull_is_one_request() {
     let cluster = mirroring_images(1, &upstream).start().await;
     clients_share_requests(&cluster, &upstream).await;
 
-    let Some(skopeo) = Puller::new("skopeo", &cluster, host(&cluster)) else {
+    let Some(skopeo) = Puller::new("skopeo", &cluster, cluster.host()) else {
         return;
     };
     let mut samples = sample_images();

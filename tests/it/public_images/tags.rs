@@ -1,29 +1,29 @@
 //! A tag that the upstream moves keeps its manifest until the rules allow the new one.
 
-use cratekeeper_tests::{Cluster, Image, ImageContent, ImageUpstream, wait_until};
+use cratekeeper_tests::lab::{DAY, HOUR};
+use cratekeeper_tests::{
+    Cluster, Image, ImageContent, ImageUpstream, mirroring_images, small_image, small_index,
+    wait_until,
+};
 use serde_json::json;
 
-use super::{mirroring_images, wait_recorded};
-use crate::images::{small_image, small_index};
-use crate::public::{Clocks, DAY, HOUR, set_rules};
+use super::wait_recorded;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tags_keep_their_allowed_manifest() {
     let upstream = ImageUpstream::start().await;
     let setup = mirroring_images(1, &upstream);
-    let Some((mut cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let mut cluster = setup.with_clocks().start().await;
     let [old, new] = a_young_manifest_waits(&mut cluster, &upstream).await;
     let image = cluster.admin().image("hub/library/web");
 
-    clocks.jump(DAY + HOUR);
+    cluster.jump(DAY + HOUR);
     wait_for_tag(&image, &new).await;
     image.assert_has("1", &new).await;
     image.assert_has(&old.digest(), &old).await;
 
     let deny = json!({"package": "image:hub/library/web", "version": format!("={}", new.digest())});
-    set_rules(&cluster.admin(), json!([{"name": "broken", "deny": deny}])).await;
+    cluster.admin().set_rules(json!([{"name": "broken", "deny": deny}])).await;
     image.assert_has("1", &old).await;
     assert_refused(&image, &new, "broken").await;
     assert_refused(&image, &new.parts[0], "broken").await;

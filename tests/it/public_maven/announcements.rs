@@ -1,11 +1,10 @@
 //! What a repository announces about a file: its size, and its date.
 
-use cratekeeper_tests::{MavenUpstream, Reply};
+use cratekeeper_tests::{MavenUpstream, Reply, mirroring_maven};
 use reqwest::Method;
 use time::macros::datetime;
 
-use super::{get, mirroring_maven, path};
-use crate::public::recorded;
+use super::{get, path};
 
 const KIT: &str = "org.example:kit:1.0";
 
@@ -46,7 +45,7 @@ async fn public_maven_files_have_the_date_of_their_version() {
     };
     assert_dates().await;
 
-    recorded(&admin, "public_file_used", 2).await;
+    admin.recorded("public_file_used", 2).await;
     drop(upstream);
     cluster.nodes[0].kill();
     cluster.nodes[0].start_and_wait().await;

@@ -2,16 +2,14 @@
 
 use cratekeeper_formats::public::Algorithm;
 use cratekeeper_tests::{
-    Client, Cluster, MavenUpstream, Scratch, UpstreamFault, figure, wait_until,
+    Client, Cluster, MavenUpstream, Scratch, SweptCluster, UpstreamFault, mirroring_maven,
+    record_quiet_day, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 use time::{Duration, OffsetDateTime, Time};
 
-use super::{get, listed, mirroring_maven, path};
-use crate::images::passing_time::Registry;
-use crate::public::history::{clean_after, record_quiet_day};
-use crate::public::{Clocks, nodes, recorded, set_rules};
+use super::{get, listed, path};
 
 /// None of them changes a list. The last one pauses all requests.
 const FAULTS: [UpstreamFault; 6] = [
@@ -26,10 +24,7 @@ const FAULTS: [UpstreamFault; 6] = [
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bad_maven_upstream_changes_nothing_that_clients_have() {
     let upstream = MavenUpstream::start().await;
-    let starting = Clocks::start(mirroring_maven(1, &upstream));
-    let Some((cluster, clocks)) = starting.await else {
-        return;
-    };
+    let cluster = mirroring_maven(1, &upstream).with_clocks().start().await;
     let admin = cluster.admin();
     for name in (0..FAULTS.len()).map(|number| format!("kit{number}")) {
         upstream.publish(&format!("org.example:{name}:1.0"), &[]);
@@ -37,7 +32,7 @@ async fn a_bad_maven_upstream_changes_nothing_that_clients_have() {
     }
     wrong_files_are_not_stored(&admin, &upstream).await;
     changed_files_need_an_administrator(&cluster, &upstream).await;
-    only_listed_versions_are_removed(&admin, &upstream, &clocks).await;
+    only_listed_versions_are_removed(&admin, &upstream, &cluster).await;
     a_package_is_as_old_as_its_first_version(&admin, &upstream).await;
 
     for (number, fault) in FAULTS.into_iter().enumerate() {
@@ -64,7 +59,7 @@ async fn wrong_files_are_not_stored(admin: &Client, upstream: &MavenUpstream) {
     }
     upstream.files.recover();
     assert_arrives(admin, upstream, artifact).await;
-    recorded(admin, "public_file_used", 1).await;
+    admin.recorded("public_file_used", 1).await;
 }
 
 /// The probe has recorded a hash, but no client has the file yet.
@@ -86,7 +81,7 @@ async fn changed_files_need_an_administrator(cluster: &Cluster, upstream: &Maven
 async fn only_listed_versions_are_removed(
     admin: &Client,
     upstream: &MavenUpstream,
-    clocks: &Clocks,
+    cluster: &Cluster,
 ) {
     let [unlisted, kept, removed] = ["0.9", "1.0", "2.0"].map(|it| format!("org.example:cut:{it}"));
     upstream.write(&MavenUpstream::path(&unlisted, ".jar"), "old classes");
@@ -103,9 +98,9 @@ async fn only_listed_versions_are_removed(
     upstream.files.remove("/org/example/cut/2.0/");
     check_list(admin, upstream, "cut").await;
     assert_eq!(versions(admin, "cut").await, ["1.0", "2.0"]);
-    clocks.jump(16 * 60);
+    cluster.jump(16 * 60);
     check_list(admin, upstream, "cut").await;
-    let events = recorded(admin, "public_version_removed", 1).await;
+    let events = admin.recorded("public_version_removed", 1).await;
     assert_eq!(events.len(), 1);
     assert_eq!(versions(admin, "cut").await, ["1.0"]);
     assert_eq!(get(admin, &removed, ".jar").await.status, 403);
@@ -114,7 +109,7 @@ async fn only_listed_versions_are_removed(
 
 async fn a_package_is_as_old_as_its_first_version(admin: &Client, upstream: &MavenUpstream) {
     let rule = json!({"name": "new", "deny": {"new_package": "30d"}});
-    set_rules(admin, json!([rule])).await;
+    admin.set_rules(json!([rule])).await;
     let last_week = OffsetDateTime::now_utc() - Duration::days(7);
     upstream.publish("org.example:old:1.0", &[]);
     for artifact in ["old:2.0", "new:1.0", "new:2.0"] {
@@ -131,7 +126,7 @@ async fn nodes_share_probes_and_each_name_has_one_repository() {
     settings.insert("packages".to_owned(), vec!["androidx.*"].into());
     let setup = mirroring_maven(3, &central).set("upstream.android", settings);
     let cluster = setup.start().await;
-    let clients = nodes(&cluster);
+    let clients = cluster.admins();
     let artifacts = Vec::from_iter((0..12).map(|it| format!("androidx.core:core:1.{it}")));
     for artifact in &artifacts {
         android.publish(artifact, &[]);
@@ -185,7 +180,7 @@ async fn wrong_checksums_need_an_administrator(cluster: &Cluster, upstream: &Mav
     upstream.publish(artifact, &[]);
     let (jar, files) = (MavenUpstream::path(artifact, ".jar"), &upstream.files);
     files.write_document(&format!("{jar}.sha1"), "0".repeat(40));
-    let (clients, accept) = (nodes(cluster), ["upstream", "accept", version]);
+    let (clients, accept) = (cluster.admins(), ["upstream", "accept", version]);
     for client in &clients {
         let refused = get(client, artifact, ".jar").await;
         assert_eq!(refused.status, 502);
@@ -211,16 +206,13 @@ async fn cleaning_keeps_the_jar_that_the_upstream_has_replaced() {
     let mut settings = upstream.settings();
     settings.insert("unused_days".to_owned(), 2.into());
     let setup = mirroring_maven(1, &upstream).set("upstream.maven", settings);
-    let Some(registry) = Registry::start(setup, Scratch::new()).await else {
-        let reason = "skipped: libfaketime is not installed: run scripts/setup";
-        return figure("cleaning of Maven files", reason);
-    };
+    let registry = SweptCluster::start(setup, Scratch::new()).await;
     let [same, replaced] = ["org.example:kit:1.0", "org.example:kit:2.0"];
     for (artifact, content) in [(same, "one"), (replaced, "the second")] {
         upstream.write(&MavenUpstream::path(artifact, ".jar"), content);
         assert_arrives(&registry.admin, &upstream, artifact).await;
     }
-    recorded(&registry.admin, "public_file_used", 2).await;
+    registry.admin.recorded("public_file_used", 2).await;
     upstream.write(&MavenUpstream::path(replaced, ".jar"), "other classes");
 
     // At noon, no day ends during the test.
@@ -229,7 +221,7 @@ async fn cleaning_keeps_the_jar_that_the_upstream_has_replaced() {
     for days in -3..=0 {
         record_quiet_day(&registry.store(), noon.date() + Duration::days(days));
     }
-    clean_after(&registry, (noon - now).whole_seconds()).await;
+    registry.clean_after((noon - now).whole_seconds()).await;
     let metric = "cratekeeper_upstream_stored_bytes{upstream=\"maven\"}";
     assert_eq!(registry.cluster.nodes[0].metric(metric).await, Some(10.0));
     assert_arrives(&registry.admin, &upstream, same).await;

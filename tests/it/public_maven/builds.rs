@@ -1,12 +1,11 @@
 //! Real Maven gets its plugins, public artifacts and those of the company from one URL.
 
 use cratekeeper_tests::{
-    ClientNetwork, Cluster, MavenUpstream, PackageUser, UpstreamFault, wait_until,
+    ClientNetwork, Cluster, MavenUpstream, PackageUser, UpstreamFault, mirroring_maven, wait_until,
 };
 use time::OffsetDateTime;
 
-use super::{deploy, listed, mirroring_maven};
-use crate::public::recorded;
+use super::{deploy, listed};
 
 const YOUNG: &str = "org.example:lib:1.2";
 /// The JARs that the app needs, directly or not.
@@ -67,7 +66,7 @@ async fn builds(program: &str, goals: &str) -> Option<Cluster> {
     for file in files.lines() {
         admin.get(&format!("/maven/{file}")).await.expect_ok(file);
     }
-    recorded(&admin, "public_file_used", files.lines().count()).await;
+    admin.recorded("public_file_used", files.lines().count()).await;
     cluster.wait_converged().await;
     upstream.files.fail(UpstreamFault::Down);
     build(&bob).await;

@@ -7,14 +7,13 @@ use cratekeeper_formats::maven::hash;
 use cratekeeper_formats::public::Algorithm;
 use cratekeeper_tests::{
     BEFORE_FALLBACK, Client, Cluster, MavenUpstream, Reply, S3Server, Scratch, UpstreamFault,
-    wait_until, wait_until_within,
+    mirroring_maven, wait_until, wait_until_within,
 };
 use reqwest::Method;
 use tokio::sync::Notify;
 
-use super::{get, listed, mirroring_maven, path};
+use super::{get, listed, path};
 use crate::images::missing_objects::bucket;
-use crate::public::recorded;
 
 const FOLDER: &str = "org/example/Lib";
 const LIB: &str = "org.example:Lib:1.0";
@@ -38,7 +37,7 @@ async fn maven_files_are_verified_and_outlast_the_upstream() {
     let jar = MavenUpstream::path(LIB, ".jar");
     assert_eq!(upstream.files.count(|it| it.starts_with(&format!("{jar}.sha"))), 1);
     assert_eq!(upstream.files.count(|it| it == jar), 1);
-    recorded(&admin, "public_file_used", ENDINGS.len() + 1).await;
+    admin.recorded("public_file_used", ENDINGS.len() + 1).await;
 
     // No build has downloaded this version, so a range must not choose it during the outage.
     upstream.publish("org.example:Lib:1.1", &[]);
@@ -88,7 +87,7 @@ async fn prefetch_repairs_lost_files_that_builds_get_from_the_cache() {
         }
     };
     download().await;
-    recorded(&admin, "public_file_used", jars.len()).await;
+    admin.recorded("public_file_used", jars.len()).await;
     restart(&mut cluster).await;
     download().await;
 

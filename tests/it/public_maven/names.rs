@@ -1,8 +1,8 @@
 //! Each artifact and each list of plugins has one owner, and the upstream sees no path of the company.
 
-use cratekeeper_tests::{Cluster, MavenUpstream};
+use cratekeeper_tests::{Cluster, MavenUpstream, mirroring_maven};
 
-use super::{deploy, get, listed, mirroring_maven};
+use super::{deploy, get, listed};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_private_maven_name_reaches_the_upstream() {

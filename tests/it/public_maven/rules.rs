@@ -1,12 +1,11 @@
 //! Rules about the age of versions, which Maven mostly requests without reading a list.
 
-use cratekeeper_tests::{Client, Cluster, MavenUpstream, wait_until};
+use cratekeeper_tests::{Client, Cluster, MavenUpstream, mirroring_maven, wait_until};
 use reqwest::Method;
 use serde_json::json;
 use time::{Duration, OffsetDateTime};
 
-use super::{get, listed, mirroring_maven, path};
-use crate::public::{recorded, set_rules};
+use super::{get, listed, path};
 
 const FOLDER: &str = "org/example/lib";
 
@@ -36,11 +35,11 @@ pub(crate) async fn young_versions_are_refused(cluster: &Cluster, upstream: &Mav
     let looked = path(&unused, ".jar");
     assert_eq!(admin.send(Method::HEAD, &looked, None).await.status, 200);
     get(&admin, &unused, ".jar.sha1").await.expect_ok("a hash");
-    let uses = recorded(&admin, "public_file_used", 1).await;
+    let uses = admin.recorded("public_file_used", 1).await;
     assert!(uses[0].to_string().contains("\"MIT\""), "{uses:?}");
 
     let rule = json!({"name": "a week old", "hide": {"younger_than": "7d"}});
-    set_rules(&admin, json!([rule])).await;
+    admin.set_rules(json!([rule])).await;
     assert_refused(&admin, &unused, "a week old").await;
     get(&admin, &used, ".jar").await.expect_ok("a used version");
     assert_eq!(listed(&admin, FOLDER, "version").await, ["1.0", "1.1"]);

@@ -1,18 +1,16 @@
 //! Upstreams whose lists are missing, outdated or unusable.
 
 use cratekeeper_domain::limits::RETRACTED_CRATES_MAX;
+use cratekeeper_tests::lab::{DAY, HOUR, MINUTE};
 use cratekeeper_tests::{
-    Client, PypiFeatures, PypiUpstream, Reply, UpstreamFault, Wheel, wait_until,
+    Client, Cluster, PypiFeatures, PypiUpstream, Reply, UpstreamFault, Wheel, mirroring_python,
+    wait_until,
 };
 use futures::future::join_all;
 use serde_json::json;
 
 use super::files::path;
-use super::{
-    checked_list, file_path, get_list, list, list_with, mirroring_python, use_file, versions,
-    yanked,
-};
-use crate::public::{Clocks, DAY, HOUR, MINUTE};
+use super::{checked_list, file_path, get_list, list, list_with, use_file, versions, yanked};
 
 const JSON: &str = "application/vnd.pypi.simple.v1+json";
 
@@ -94,9 +92,7 @@ async fn a_first_list_outlasts_a_login_page_and_a_pause() {
 async fn outdated_answers_hide_nothing_and_removals_take_15_minutes() {
     let upstream = PypiUpstream::start().await;
     let setup = mirroring_python(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let cluster = setup.with_clocks().start().await;
     let client = cluster.admin();
     let removed = Wheel::new("left-pad", "1.1");
     upstream.add(&Wheel::new("left-pad", "1.0"));
@@ -109,7 +105,7 @@ async fn outdated_answers_hide_nothing_and_removals_take_15_minutes() {
     let checked = checked_list(&client, &upstream, "left-pad").await;
     assert_eq!(yanked(&checked, &removed), None);
     client.get(&path).await.expect_ok("a missing version");
-    clocks.jump(16 * MINUTE);
+    cluster.jump(16 * MINUTE);
     wait_until("the version is refused", async || {
         let checked = checked_list(&client, &upstream, "left-pad").await;
         yanked(&checked, &removed).is_some()
@@ -120,16 +116,14 @@ async fn outdated_answers_hide_nothing_and_removals_take_15_minutes() {
     let allow = "policy allow pypi/left-pad@1.1 --rule removed";
     assert!(refused.text().contains(allow), "{}", refused.text());
 
-    a_constant_304_hides_no_version(&client, &upstream, &clocks).await;
+    a_constant_304_hides_no_version(&client, &upstream, &cluster).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upstream_that_loses_files_of_many_packages_removes_none() {
     let upstream = PypiUpstream::start().await;
     let setup = mirroring_python(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let cluster = setup.with_clocks().start().await;
     let client = cluster.admin();
     let mut lost = Vec::new();
     for number in 0..RETRACTED_CRATES_MAX + 2 {
@@ -149,7 +143,7 @@ async fn an_upstream_that_loses_files_of_many_packages_removes_none() {
         join_all(checks).await.into_iter().filter(|it| *it).count()
     };
     count_listed().await;
-    clocks.jump(16 * MINUTE);
+    cluster.jump(16 * MINUTE);
     assert_eq!(count_listed().await, lost.len());
 
     // The time of the file that stays deleted begins when the upstream has recovered.
@@ -158,7 +152,7 @@ async fn an_upstream_that_loses_files_of_many_packages_removes_none() {
     }
     count_listed().await;
     assert_eq!(count_listed().await, lost.len());
-    clocks.jump(32 * MINUTE);
+    cluster.jump(32 * MINUTE);
     wait_until("one file is left out", async || count_listed().await == lost.len() - 1).await;
     assert_eq!(client.get(&path(&lost[0])).await.status, 403);
     let log = cluster.nodes[0].said();
@@ -192,7 +186,7 @@ async fn a_quarantined_package_is_refused_immediately() {
 async fn a_constant_304_hides_no_version(
     client: &Client,
     upstream: &PypiUpstream,
-    clocks: &Clocks,
+    cluster: &Cluster,
 ) {
     upstream.add(&Wheel::new("frame", "1.0"));
     list(client, "frame").await;
@@ -204,6 +198,6 @@ async fn a_constant_304_hides_no_version(
         .await;
 
     upstream.add(&Wheel::new("frame", "1.2"));
-    clocks.jump(DAY + HOUR);
+    cluster.jump(DAY + HOUR);
     list_with(client, "frame", &["1.0", "1.1", "1.2"]).await;
 }

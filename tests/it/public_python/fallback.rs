@@ -1,10 +1,9 @@
 //! `packages.pypi_fallback` redirects clients only as long as the registry has no mirror.
 
-use cratekeeper_tests::{PypiUpstream, Wheel};
+use cratekeeper_tests::{PypiUpstream, Wheel, mirroring_python, serving_python};
 
 use super::clients::{Office, UV, installed, read};
-use super::{get_list, mirroring_python};
-use crate::packages::serving_python;
+use super::get_list;
 
 const FALLBACK: &str = "packages.pypi_fallback";
 

@@ -3,18 +3,14 @@
 use std::fs;
 
 use cratekeeper_tests::{
-    Answer, Client, PypiFeatures, PypiUpstream, PythonFile, Scratch, UpstreamFault, Wheel, figure,
-    wait_until,
+    Answer, Client, PypiFeatures, PypiUpstream, PythonFile, Scratch, SweptCluster, UpstreamFault,
+    Wheel, files_beginning_with, mirroring_python, record_quiet_day, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 use time::{Duration, OffsetDateTime, Time};
 
-use super::{checked_list, entry, list, mirroring_python, use_file};
-use crate::images::passing_time::Registry;
-use crate::public::bad_files::{copies, store};
-use crate::public::history::{clean_after, record_quiet_day};
-use crate::public::set_rules;
+use super::{checked_list, entry, list, use_file};
 
 const WINDOWS: &str = "cp312-cp312-win_amd64";
 const STORED_BYTES: &str = "cratekeeper_upstream_stored_bytes{upstream=\"pypi\"}";
@@ -100,7 +96,7 @@ async fn clients_can_read_parts_of_new_and_stored_wheels() {
     assert_parts_arrive(&client, &wheel).await;
     assert_eq!(upstream.file_requests(), before + 1);
 
-    let [object] = &copies(&store(&cluster), &wheel.bytes)[..] else {
+    let [object] = &files_beginning_with(&cluster.store(), &wheel.bytes)[..] else {
         panic!("the wheel is stored once");
     };
     fs::remove_file(object).expect("the store is writable");
@@ -154,10 +150,7 @@ async fn cleaning_keeps_the_wheel_that_the_upstream_has_deleted() {
     let setup = mirroring_python(1, &upstream)
         .set("upstream.pypi", settings)
         .set("images.restorable_days", 0);
-    let Some(registry) = Registry::start(setup, Scratch::new()).await else {
-        let reason = "skipped: libfaketime is not installed: run scripts/setup";
-        return figure("cleaning of Python files", reason);
-    };
+    let registry = SweptCluster::start(setup, Scratch::new()).await;
     let files = release(&Wheel::new("tool", "1.0"));
     for file in &files {
         upstream.add(file);
@@ -173,14 +166,14 @@ async fn cleaning_keeps_the_wheel_that_the_upstream_has_deleted() {
     for days in -3..=0 {
         record_quiet_day(&registry.store(), noon.date() + Duration::days(days));
     }
-    clean_after(&registry, (noon - now).whole_seconds()).await;
+    registry.clean_after((noon - now).whole_seconds()).await;
     let stored = registry.cluster.nodes[0].metric(STORED_BYTES).await;
     assert_eq!(stored, Some(files[1].bytes.len() as f64));
     for hours in [26, 52, 78] {
         let later = noon - now + Duration::hours(hours);
         registry.sweep_after(later.whole_seconds()).await;
     }
-    let kept = files.each_ref().map(|it| copies(&registry.store(), &it.bytes).len());
+    let kept = files.each_ref().map(|it| files_beginning_with(&registry.store(), &it.bytes).len());
     assert_eq!(kept, [0, 1, 0]);
 
     // The next cleaning may be running, and asks for the deleted wheel again.
@@ -237,7 +230,7 @@ async fn the_first_download_reveals_the_license_before_it_arrives() {
     let cluster = mirroring_python(1, &upstream).start().await;
     let admin = cluster.admin();
     let deny = json!({"package": "pypi:*", "license_outside": ["MIT"]});
-    set_rules(&admin, json!([{"name": "licenses", "deny": deny}])).await;
+    admin.set_rules(json!([{"name": "licenses", "deny": deny}])).await;
 
     for file in [&free_source, &free] {
         assert_arrives(&admin, file).await;

@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{PypiFeatures, PypiUpstream, Wheel, wait_until};
+use cratekeeper_tests::{PypiFeatures, PypiUpstream, Wheel, ago, mirroring_python, wait_until};
 
 use super::clients::{Office, PROGRAMS, Program, UV, installed};
-use super::mirroring_python;
-use crate::public::{ago, recorded};
 
 const REQUIREMENTS: [&str; 3] = ["acme-kit", "Frame[fast]", "old-kit==0.1"];
 /// What the project needs, directly or not.
@@ -35,7 +33,7 @@ pub(super) async fn clients_install_public_packages(programs: &[Program]) {
         return;
     };
     let admin = cluster.admin();
-    admin.publish_wheel(&own()).await.expect_ok("our package");
+    admin.publish(&own()).await.expect_ok("our package");
     let alice = admin.publisher("alice").await;
     let login = format!("machine 127.0.0.1 login alice password {}\n", alice.token());
 
@@ -56,7 +54,7 @@ pub(super) async fn clients_install_public_packages(programs: &[Program]) {
     };
     tokio::join!(installing, killing);
 
-    recorded(&admin, "public_file_used", EXPECTED.len() - 1).await;
+    admin.recorded("public_file_used", EXPECTED.len() - 1).await;
     cluster.wait_converged().await;
     let fetched = upstream.file_requests();
     let (first, user) = (&programs[0], office.user(programs[0].name, &REQUIREMENTS));
@@ -79,7 +77,7 @@ async fn the_simplest_index_works_as_an_upstream() {
     let Some(office) = Office::open(&cluster, &[UV]).await else {
         return;
     };
-    let published = cluster.admin().publish_wheel(&own()).await;
+    let published = cluster.admin().publish(&own()).await;
     published.expect_ok("our package");
     let user = office.user("alice", &REQUIREMENTS);
     user.ok(&UV.resolve()).await;

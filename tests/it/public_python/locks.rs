@@ -1,10 +1,9 @@
 //! Projects that were locked with the public index move to the registry as the guide says, and keep their versions.
 
-use cratekeeper_tests::{Cluster, PackageUser, PypiUpstream, Wheel, pages};
+use cratekeeper_tests::{Cluster, PackageUser, PypiUpstream, Wheel, mirroring_python, pages};
 use toml::{Table, Value};
 
 use super::clients::{Office, PIP, POETRY, Program, UV, installed, read};
-use super::mirroring_python;
 
 const EXPECTED: [&str; 3] = ["frame-2.0", "left_pad-1.0", "old_kit-0.1"];
 

@@ -2,16 +2,15 @@
 
 use cratekeeper_tests::{
     Client, Cluster, PypiFeatures, PypiUpstream, PythonFile, Reply, UpstreamFault, Wheel,
+    mirroring_python,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha512};
 
 use super::files::{get_with, large, large_wheel, path};
-use super::{checked_list, entry, list, mirroring_python, use_file};
-use crate::images::token_for;
+use super::{checked_list, entry, list, use_file};
 use crate::public::usage::stored_lines;
-use crate::public::{recorded, set_rules};
 
 const RECEIVED_BYTES: &str =
     "cratekeeper_upstream_tarball_bytes_total{upstream=\"pypi\",from=\"upstream\"}";
@@ -142,10 +141,10 @@ pub(crate) async fn only_bytes_of_a_wheel_count(cluster: &mut Cluster, upstream:
     upstream.add(&public);
     upstream.add(&unused);
     let admin = cluster.admin();
-    admin.publish_wheel(&own).await.expect_ok("our wheel");
+    admin.publish(&own).await.expect_ok("our wheel");
     let person = async |login: &str| {
         admin.publisher(login).await;
-        token_for(&admin, login, &["pypi:*"]).await
+        admin.token_for(login, &["pypi:*"]).await
     };
     let (looks, part, again) = (person("looks").await, person("part").await, person("again").await);
     let own_file = PythonFile::from(&own);
@@ -157,13 +156,13 @@ pub(crate) async fn only_bytes_of_a_wheel_count(cluster: &mut Cluster, upstream:
         let first = get_with(&part, &path(file), &[("range", "bytes=0-9")]).await;
         let caching = first.header("cache-control").unwrap_or_default();
         assert!(first.status == 206 && caching.contains("no-cache"), "{caching}");
-        recorded(&admin, "public_file_used", 1).await;
+        admin.recorded("public_file_used", 1).await;
         let known = [("if-none-match", first.header("etag").expect("an ETag"))];
         assert_eq!(get_with(&again, &path(file), &known).await.status, 304);
     }
 
     let hide = json!([{"name": "not yet", "hide": {"package": "pypi:*"}}]);
-    set_rules(&admin, hide).await;
+    admin.set_rules(hide).await;
     assert_has_metadata(&looks, &public).await;
     for address in [metadata_path(&unused), path(&unused)] {
         let refused = looks.get(&address).await;

@@ -1,10 +1,11 @@
 //! Each Python name has one owner in all its spellings, and its list has two forms.
 
-use cratekeeper_tests::{Client, Cluster, PypiUpstream, PythonFile, Wheel, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, PypiUpstream, PythonFile, Wheel, mirroring_python, wait_until,
+};
 
 use super::files::{get_with, path};
-use super::{get_again, get_list, list, list_path, mirroring_python, use_file, versions};
-use crate::images::token_for;
+use super::{get_again, get_list, list, list_path, use_file, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_python_list_mixes_two_owners() {
@@ -12,7 +13,7 @@ async fn no_python_list_mixes_two_owners() {
     let setup = mirroring_python(1, &upstream).set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
     cluster.admin().publisher("mallory").await;
-    let mallory = token_for(&cluster.admin(), "mallory", &["pypi:*"]).await;
+    let mallory = cluster.admin().token_for("mallory", &["pypi:*"]).await;
     private_names_stay_here(&cluster, &upstream, &mallory).await;
     only_a_claim_takes_a_public_name(&cluster, &upstream, &mallory).await;
 }
@@ -21,7 +22,7 @@ async fn private_names_stay_here(cluster: &Cluster, upstream: &PypiUpstream, str
     let admin = cluster.admin();
     for name in ["acme-secret", "secret-tool"] {
         let own = Wheel::new(name, "1.0");
-        admin.publish_wheel(&own).await.expect_ok(name);
+        admin.publish(&own).await.expect_ok(name);
     }
     cluster.command(&["limit", "pypi:secret-tool", "--to", "admin"]).await;
     for name in ["acme-secret", "acme-secret-plan", "secret-tool"] {
@@ -61,7 +62,7 @@ async fn only_a_claim_takes_a_public_name(
     cluster.command(&["team", "create", "shop"]).await;
     cluster.command(&["team", "add", "shop", "mallory"]).await;
     for name in ["left-pad", "Left.Pad", "shop-kit", "shop"] {
-        let refused = mallory.publish_wheel(&Wheel::new(name, "99.0")).await;
+        let refused = mallory.publish(&Wheel::new(name, "99.0")).await;
         assert_eq!(refused.status, 403, "{name}: {}", refused.text());
     }
     for name in ["left-pad", "Left_Pad", "shop-kit"] {
@@ -71,7 +72,7 @@ async fn only_a_claim_takes_a_public_name(
     assert!(all.contains("acme-secret") && !all.contains("left-pad"), "{all}");
 
     let fork = Wheel::new("left_pad", "1.0");
-    let unclaimed = admin.publish_wheel(&fork).await;
+    let unclaimed = admin.publish(&fork).await;
     assert_eq!(unclaimed.status, 403, "builds use this name");
     assert!(unclaimed.text().contains("namespace claim"));
     let claim = ["namespace", "claim", "pypi:Left_Pad", "--dry-run"];
@@ -81,7 +82,7 @@ async fn only_a_claim_takes_a_public_name(
 
     let cached = get_list(&admin, "left-pad").await;
     cluster.command(&claim[..3]).await;
-    admin.publish_wheel(&fork).await.expect_ok("a fork");
+    admin.publish(&fork).await.expect_ok("a fork");
     let revalidated = get_again(&admin, &cached, "left-pad").await;
     assert_eq!(versions(&revalidated.expect_ok("ours").json()), ["1.0"]);
     assert_eq!(admin.get(&path(&public)).await.status, 404);

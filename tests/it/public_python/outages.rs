@@ -1,10 +1,9 @@
 //! Builds get what the registry has, while the public index is down, slow, or returns nonsense.
 
-use cratekeeper_tests::{PypiUpstream, UpstreamFault, Wheel, wait_until};
+use cratekeeper_tests::{PypiUpstream, UpstreamFault, Wheel, mirroring_python, wait_until};
 
 use super::clients::{Office, PIP, POETRY, PROGRAMS, UV, installed};
-use super::{get_list, list, mirroring_python, use_file, versions};
-use crate::public::nodes;
+use super::{get_list, list, use_file, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn python_builds_continue_without_the_upstream() {
@@ -50,7 +49,7 @@ async fn python_builds_continue_without_the_upstream() {
     // After a 404, pip would install an older version of the package that needs this one.
     cluster.leader().await;
     upstream.fail(UpstreamFault::Throttling { seconds: 3600 });
-    for node in nodes(&cluster) {
+    for node in cluster.admins() {
         let unknown = get_list(&node, "never-requested").await;
         assert_eq!(unknown.status, 503, "{}", unknown.text());
         assert!(unknown.header("retry-after").is_some());

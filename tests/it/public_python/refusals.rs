@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Cluster, PypiUpstream, Wheel, amount};
+use cratekeeper_tests::{Cluster, PypiUpstream, Wheel, ago, amount, mirroring_python};
 
 use super::clients::{Office, PROGRAMS, Program, UV, installed};
-use super::{file_path, list, mirroring_python, use_file, yanked};
-use crate::public::{ago, apply, nodes};
+use super::{file_path, list, use_file, yanked};
 
 const CONTACT: &str = "Ask #platform.";
 const YOUNG: &str = r#"{ name = "a week old", hide = { younger_than = "7d" } }"#;
@@ -55,13 +54,13 @@ impl Company {
 
     async fn set_policy(&self, rules: &[&str]) {
         let policy = format!("contact = \"{CONTACT}\"\nrule = [{}]\n", rules.join(", "));
-        apply(&self.cluster, &policy, &[]).await;
+        self.cluster.apply_policy(&policy, &[]).await;
         self.cluster.wait_converged().await;
     }
 
     pub(super) async fn hide_a_version_in_use(&self, programs: &[Program]) {
         self.set_policy(&[YOUNG]).await;
-        for node in nodes(&self.cluster) {
+        for node in self.cluster.admins() {
             let listed = list(&node, "left-pad").await;
             assert_eq!(yanked(&listed, &Wheel::new("left-pad", "1.0")), None);
             for (wheel, status) in [(in_use(), 200), (unused(), 403)] {

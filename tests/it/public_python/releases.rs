@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{PypiUpstream, Wheel};
+use cratekeeper_tests::lab::HOUR;
+use cratekeeper_tests::{PypiUpstream, Wheel, ago, mirroring_python};
 
 use super::clients::{Office, PIP, installed};
-use super::{list, mirroring_python, yanked};
-use crate::public::{Clocks, HOUR, ago};
+use super::{list, yanked};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pip_takes_the_older_release_until_all_parts_are_free() {
@@ -18,19 +18,17 @@ async fn pip_takes_the_older_release_until_all_parts_are_free() {
     upstream.add(&Wheel::new("core", "1.0"));
     upstream.add_published(&front("1.1"), &ago(Duration::from_secs(23 * 3600 + 60)));
     upstream.add_published(&core, &ago(Duration::from_secs(23 * 3600 - 1800)));
-    let Some((cluster, clocks)) = Clocks::start(mirroring_python(1, &upstream)).await else {
-        return;
-    };
+    let cluster = mirroring_python(1, &upstream).with_clocks().start().await;
     let Some(office) = Office::open(&cluster, &[PIP]).await else {
         return;
     };
     assert!(yanked(&list(&cluster.admin(), "core").await, &core).is_some());
 
-    clocks.jump(HOUR);
+    cluster.jump(HOUR);
     let user = office.user("alice", &["front"]);
     user.ok(&PIP.resolve()).await;
     assert_eq!(installed(&user).await, ["core-1.0", "front-1.0"]);
 
-    clocks.jump(2 * HOUR);
+    cluster.jump(2 * HOUR);
     assert_eq!(yanked(&list(&cluster.admin(), "core").await, &core), None);
 }

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, Cluster, PypiUpstream, PythonFile, Wheel, wait_until};
+use cratekeeper_tests::{
+    Client, Cluster, PypiUpstream, PythonFile, Wheel, ago, mirroring_python, wait_until,
+};
 use serde_json::json;
 
 use super::clients::{Office, PIP, UV};
-use super::{checked_list, list, mirroring_python, use_file, yanked};
-use crate::public::{ago, apply, set_rules};
+use super::{checked_list, list, use_file, yanked};
 
 pub(super) fn path(file: impl Into<PythonFile>) -> String {
     let file: PythonFile = file.into();
@@ -48,7 +49,7 @@ pub(crate) async fn late_wheel_is_refused(cluster: &Cluster, upstream: &PypiUpst
         {"name": "a day old", "hide": {"younger_than": "1d"}},
         {"name": "avoid", "hide": {"package": "pypi:tool"}},
     ]);
-    set_rules(&admin, rules).await;
+    admin.set_rules(rules).await;
     assert!(yanked(&list(&admin, "tool").await, &other).is_some());
     assert_eq!(status(&admin, &other).await, 200);
     assert_eq!(status(&admin, &late).await, 403, "a late wheel is delivered");
@@ -95,9 +96,9 @@ async fn rules_and_commands_accept_every_spelling_of_python() {
     assert!(mirrors.contains("/pypi/simple/"), "{mirrors}");
 
     let policy = r#"rule = [{ name = "new", deny = { package = "pypi:Django_*", version = ">=1.10, !=1.11.*" } }]"#;
-    let tried = apply(&cluster, policy, &["--dry-run"]).await;
+    let tried = cluster.apply_policy(policy, &["--dry-run"]).await;
     assert!(tried.contains("pypi/django-kit@1.10.0"), "{tried}");
-    apply(&cluster, policy, &[]).await;
+    cluster.apply_policy(policy, &[]).await;
     let statuses = async || {
         let mut all = Vec::new();
         for wheel in &wheels {
@@ -140,7 +141,7 @@ async fn each_condition_matches_its_python_versions() {
         {"name": "new", "hide": {"new_package": "1d"}},
         {"name": "crates and npm", "deny": {"license_outside": ["ISC"]}},
     ]);
-    set_rules(&admin, rules).await;
+    admin.set_rules(rules).await;
     for (file, rule) in
         [(path(&source), "scripts"), (path(&unsigned), "provenance"), (path(&fresh), "new")]
     {
@@ -150,7 +151,7 @@ async fn each_condition_matches_its_python_versions() {
     assert_eq!(status(&admin, &attested).await, 200);
 
     let licenses = json!({"package": "pypi:*", "license_outside": ["MIT"]});
-    set_rules(&admin, json!([{"name": "licenses", "deny": licenses}])).await;
+    admin.set_rules(json!([{"name": "licenses", "deny": licenses}])).await;
     for (wheel, expected) in [(&free, 200), (&strict, 403), (&silent, 403)] {
         assert_eq!(status(&admin, wheel).await, expected, "{}", wheel.file_name());
     }

@@ -2,14 +2,13 @@
 
 use cratekeeper_tests::{
     Client, Cluster, MavenUpstream, PypiFeatures, PypiUpstream, PythonFile, Reply, Scratch, Setup,
-    Wheel,
+    Wheel, mirroring_python,
 };
 use toml::{Table, Value};
 
 use super::clients::{Office, PROGRAMS, installed};
 use super::files::path;
-use super::{get_list, list, mirroring_python, use_file, versions};
-use crate::public::recorded;
+use super::{get_list, list, use_file, versions};
 
 const NIGHTLY: &str = "2.9.0.dev20250801+cpu";
 
@@ -75,7 +74,7 @@ async fn each_python_name_comes_from_one_index() {
     let (lock, bundle) = (in_scratch("requirements.txt"), in_scratch("bundle"));
     std::fs::write(&lock, "Torch==2.9.0.dev20250801\nsympy==3.0\n").expect("it is writable");
     open.command(&["upstream", "prefetch", &lock]).await;
-    recorded(&admin, "public_file_used", 3).await;
+    admin.recorded("public_file_used", 3).await;
     open.command(&["upstream", "export", "--to", &bundle]).await;
     closed.command(&["upstream", "import", &bundle]).await;
 

@@ -1,9 +1,8 @@
 //! Clients get the same gems through the registry as from the public source, and get them again without it.
 
-use cratekeeper_tests::{Gem, GemUpstream, PackageUser, UpstreamFault, wait_until};
+use cratekeeper_tests::{Gem, GemUpstream, PackageUser, UpstreamFault, mirroring_gems, wait_until};
 
-use super::{Office, installed, mirroring_gems, publish};
-use crate::public::recorded;
+use super::{Office, installed, publish};
 
 const GEM_INSTALL: &str =
     "gem install --no-document --clear-sources frame native http-2 fast.json tool modern --source";
@@ -42,7 +41,7 @@ async fn ruby_clients_install_public_gems() {
     mirrored.ok("bundle exec tool").await.says(&["tool-1.0"]);
 
     let admin = cluster.admin();
-    recorded(&admin, "public_file_used", 1).await;
+    admin.recorded("public_file_used", 1).await;
     publish(&admin, &Gem::new("acme_kit", "1.0").needs("frame", ">= 0")).await;
     let own = office.user("own", "source ENV['URL']\ngem 'acme_kit'\n");
     own.ok("bundle install").await;
@@ -54,7 +53,7 @@ async fn ruby_clients_install_public_gems() {
     assert_eq!(installed(&user).await, installed(&by_gem).await);
     let preview = Gem::new("preview", "2.0.0.rc1");
     super::download(&admin, &preview).await.expect_ok("preview");
-    recorded(&admin, "public_file_used", expected.len()).await;
+    admin.recorded("public_file_used", expected.len()).await;
     assert!(!upstream.has_seen("acme"), "{:?}", upstream.requests());
 
     upstream.fail(UpstreamFault::Down);

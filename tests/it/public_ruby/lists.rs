@@ -2,13 +2,12 @@
 
 use cratekeeper_tests::{
     Answer, BEFORE_FALLBACK, Client, Cluster, Gem, GemUpstream, Setup, UpstreamFault,
-    wait_for_within,
+    mirroring_gems, wait_for_within,
 };
 use reqwest::Method;
 use serde_json::json;
 
-use super::{Office, download, installed, mirroring_gems, publish, versions};
-use crate::public::{nodes, recorded, set_rules};
+use super::{Office, download, installed, publish, versions};
 
 const PATH: &str = "/gems/versions";
 
@@ -33,7 +32,7 @@ pub(crate) async fn new_names_are_appended(start: impl AsyncFnOnce(Setup) -> Clu
     publish(&admin, &Gem::new("acme_kit", "1.1")).await;
     cluster.command(&["namespace", "claim", "gem:taken"]).await;
     let banned = json!([{"name": "banned", "deny": {"package": "gem:left_pad"}}]);
-    set_rules(&admin, banned).await;
+    admin.set_rules(banned).await;
     let same = grown(&cluster, Some(&with_own), "acme_kit").await;
     assert_eq!(same.body, with_own.body);
     for name in ["taken", "left_pad"] {
@@ -68,7 +67,7 @@ async fn grown(cluster: &Cluster, known: Option<&Answer>, name: &str) -> Answer 
         has_name.then_some(list)
     })
     .await;
-    for node in nodes(cluster) {
+    for node in cluster.admins() {
         assert_eq!(node.get(PATH).await.body, list.body);
         let Some(known) = known else { continue };
         let has_grown = list.body.starts_with(&known.body);
@@ -108,7 +107,7 @@ async fn bundler_needs_no_list_of_the_upstream_for_gems_in_use() {
     };
     let admin = cluster.admin();
     download(&admin, &used).await.expect_ok("a gem");
-    recorded(&admin, "public_file_used", 1).await;
+    admin.recorded("public_file_used", 1).await;
     upstream.fail(UpstreamFault::Down);
     let pinned = office.user("pinned", "source ENV['URL']\ngem 'left_pad', '1.0'\n");
     pinned.ok("bundle install").await;

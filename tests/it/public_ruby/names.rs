@@ -1,10 +1,9 @@
 //! Each name of a gem has one owner, also if the name of a file fits several gems.
 
-use cratekeeper_tests::{Cluster, Gem, GemUpstream};
+use cratekeeper_tests::{Cluster, Gem, GemUpstream, mirroring_gems};
 use serde_json::json;
 
-use super::{download, mirroring_gems, publish, versions};
-use crate::images::token_for;
+use super::{download, publish, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_list_of_gems_mixes_two_owners() {
@@ -29,7 +28,7 @@ async fn no_list_of_gems_mixes_two_owners() {
     admin.publisher("mallory").await;
     let hide = ["limit", "gem:secret-3", "--to", "admin"];
     cluster.command(&hide).await;
-    let stranger = token_for(&admin, "mallory", &["gem:*"]).await;
+    let stranger = admin.token_for("mallory", &["gem:*"]).await;
     let reading = json!({"name": "reader", "scopes": ["read"], "crates": ["gem:acme*"]});
     let limited = admin.with_token(&admin.create_token("mallory", &reading).await.1);
     for (client, expected) in [

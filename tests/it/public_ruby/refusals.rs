@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, Gem, GemUpstream, wait_until};
+use cratekeeper_tests::lab::MINUTE;
+use cratekeeper_tests::{Client, Gem, GemUpstream, ago, mirroring_gems, wait_until};
 use serde_json::json;
 
-use super::{Office, download, installed, mirroring_gems, versions};
-use crate::public::{Clocks, MINUTE, ago, recorded, set_rules};
+use super::{Office, download, installed, versions};
 
 const GEMFILE: &str = "source ENV['URL']\ngem 'left_pad'\n";
 
@@ -39,16 +39,16 @@ async fn refused_gems_are_missing_or_name_their_rule() {
     let refused = download(&admin, &young).await;
     assert_eq!(refused.status, 403);
     assert!(refused.text().contains("gems/left_pad@1.2 --rule 'a day old'"));
-    recorded(&admin, "public_file_used", 1).await;
+    admin.recorded("public_file_used", 1).await;
 
     let week = json!([{"name": "a week old", "hide": {"younger_than": "7d"}}]);
-    set_rules(&admin, week).await;
+    admin.set_rules(week).await;
     assert_eq!(versions(&admin, "left_pad").await, ["1.0", "1.1"]);
     let rules = json!([
         {"name": "no extensions", "deny": {"install_scripts": true}},
         {"name": "licenses", "deny": {"package": "gem:*", "license_outside": ["MIT"]}},
     ]);
-    set_rules(&admin, rules).await;
+    admin.set_rules(rules).await;
     // The list of all gems is the same as before, and Bundler still notices the version.
     user.ok("bundle update; grep 'left_pad (1.2)' Gemfile.lock").await;
 
@@ -68,9 +68,7 @@ async fn a_yanked_platform_is_refused_after_15_minutes() {
     upstream.add(&plain);
     upstream.add(&java);
     let setup = mirroring_gems(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup).await else {
-        return;
-    };
+    let cluster = setup.with_clocks().start().await;
     let admin = cluster.admin();
     download(&admin, &java).await.expect_ok("a gem");
     upstream.yank(&java);
@@ -80,7 +78,7 @@ async fn a_yanked_platform_is_refused_after_15_minutes() {
         revalidate(&admin, "native").await;
         if asked < upstream.count(|path| path == "/info/native") {
             minutes += 8;
-            clocks.jump(minutes * MINUTE);
+            cluster.jump(minutes * MINUTE);
         }
         versions(&admin, "native").await == ["1.0"]
     })

@@ -1,11 +1,10 @@
 //! What a recall shows to administrators, to tokens with the scope `policy`, and to owners.
 
-use cratekeeper_tests::{Client, NO_TOKEN};
+use cratekeeper_tests::{Client, NO_TOKEN, small_image};
 use serde_json::{Value, json};
 
 use super::images::on_top_of;
 use super::{Company, Services, listed, recall, warnings};
-use crate::images::small_image;
 
 const DEBUG: &str = "npm/debug@4.4.2";
 

@@ -4,15 +4,14 @@ use std::fs;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Cargo, ClientNetwork, MavenRepository, NpmPackage, Package, PackageUser, Upstream,
-    installed_plugins,
+    Cargo, ClientNetwork, MavenRepository, NpmPackage, Package, PackageUser, Upstream, ago,
+    installed_plugins, npm_tarball_path,
 };
 use serde_json::{Value, json};
 
 use super::calendar::{Calendar, wait_for_record};
 use super::{Company, Services, listed, recall};
 use crate::public::clients::{Office, copy_app, write_app};
-use crate::public::{ago, apply, nodes, tarball_path};
 
 const API: &str = "gitlab:shop/api";
 const TOOL: &str = "github:shop/tool";
@@ -89,10 +88,7 @@ async fn a_recall_finds_releases_of_jobs_with_warm_caches() {
     crates.add(&Package::new("harmful", "1.0.0"));
     let setup = services.setup(3).balanced().quick_elections();
     let mirroring = setup.set("upstream.crates-io", crates.settings());
-    let started = Calendar::start(mirroring, services).await;
-    let Some((mut company, calendar)) = started else {
-        return;
-    };
+    let (mut company, calendar) = Calendar::start(mirroring, services).await;
     let Some(office) = Office::open_with(&company.cluster, "recall", &["npm", "buildah"]).await
     else {
         return;
@@ -119,9 +115,9 @@ async fn a_recall_finds_releases_of_jobs_with_warm_caches() {
     }
     release_crate(&company, "1.1.0").await;
 
-    let running = nodes(&company.cluster);
+    let running = company.cluster.admins();
     let late = running[0].with_token(company.job("github:shop/late").token());
-    late.get(&tarball_path(&debug)).await.expect_ok("a file");
+    late.get(&npm_tarball_path(&debug)).await.expect_ok("a file");
     let images = recall(&running[1], "npm/debug@4.4.2").await;
     assert_eq!(images["projects"], json!(["github:shop/late", API]));
     assert_eq!(images["people"], json!([]), "all jobs have one account");
@@ -141,9 +137,7 @@ async fn a_recall_finds_releases_of_jobs_with_warm_caches() {
 async fn an_audit_shows_what_a_cache_hides() {
     let services = Services::start().await;
     let setup = services.setup(3).balanced();
-    let Some((company, _calendar)) = Calendar::start(setup, services).await else {
-        return;
-    };
+    let (company, _calendar) = Calendar::start(setup, services).await;
     let Some(office) = Office::open_with(&company.cluster, "recall", &["npm"]).await else {
         return;
     };
@@ -168,7 +162,7 @@ async fn an_audit_shows_what_a_cache_hides() {
     assert_eq!(names, ["github:shop/web"]);
 
     let week = "rule = [{ name = 'a week old', hide = { younger_than = '1w' } }]";
-    apply(&company.cluster, week, &[]).await;
+    company.cluster.apply_policy(week, &[]).await;
     let young = NpmPackage::new("debug", "4.4.3");
     let an_hour_ago = ago(Duration::from_secs(3600));
     company.services.npm.add_published(&young, &an_hour_ago);
@@ -176,7 +170,7 @@ async fn an_audit_shows_what_a_cache_hides() {
     let audit = "/npm/-/npm/v1/security/advisories/bulk";
     job.post(audit, &claimed).await.expect_ok("an audit");
     assert_eq!(recall(&admin, "npm/debug@4.4.3").await["projects"][0], API);
-    assert_eq!(job.get(&tarball_path(&young)).await.status, 403);
+    assert_eq!(job.get(&npm_tarball_path(&young)).await.status, 403);
 }
 
 /// Deploys an artifact of `com.acme`, which can need `kit`.
@@ -207,10 +201,7 @@ async fn maven_releases_of_jobs_with_warm_caches_are_found() {
     let plugins = MavenRepository::start(&[installed_plugins()]).await;
     let setup = services.setup(3).balanced();
     let with_plugins = setup.set("packages.maven_fallback", plugins.url());
-    let started = Calendar::start(with_plugins, services).await;
-    let Some((mut company, calendar)) = started else {
-        return;
-    };
+    let (mut company, calendar) = Calendar::start(with_plugins, services).await;
     let cluster = &company.cluster;
     let programs = ["mvn", "mvn4"];
     let Some(closed) = ClientNetwork::new(&cluster.scratch, "recall for Maven", &programs).await

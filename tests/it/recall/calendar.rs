@@ -2,28 +2,27 @@
 
 use std::fs;
 
-use cratekeeper_tests::{BEFORE_FALLBACK, Setup, wait_until, wait_until_within};
+use cratekeeper_tests::lab::{DAY, HOUR};
+use cratekeeper_tests::{BEFORE_FALLBACK, Cluster, Setup, wait_until, wait_until_within};
 use time::{Date, Duration, OffsetDateTime};
 
 use super::{Company, Services};
-use crate::public::{Clocks, DAY, HOUR, nodes};
 
 pub(crate) struct Calendar {
-    clocks: Clocks,
     /// Seconds from the real time to noon of the day 0.
     ahead: i64,
     first: Date,
 }
 
 impl Calendar {
-    /// Starts a company on the day 0. Returns `None` if clocks cannot jump on this machine.
-    pub(crate) async fn start(setup: Setup, services: Services) -> Option<(Company, Calendar)> {
+    /// Starts a company on the day 0.
+    pub(crate) async fn start(setup: Setup, services: Services) -> (Company, Calendar) {
         let now = OffsetDateTime::now_utc();
         let ahead = (12 * HOUR - now.unix_timestamp()).rem_euclid(DAY);
-        let (cluster, clocks) = Clocks::start_ahead(setup, ahead).await?;
-        let calendar = Calendar { clocks, ahead, first: (now + Duration::seconds(ahead)).date() };
-        calendar.set(&services, 0);
-        Some((Company::with(cluster, services).await, calendar))
+        let cluster = setup.with_clocks_ahead(ahead).start().await;
+        let calendar = Calendar { ahead, first: (now + Duration::seconds(ahead)).date() };
+        calendar.set(&cluster, &services, 0);
+        (Company::with(cluster, services).await, calendar)
     }
 
     pub(crate) fn date(&self, day: i64) -> String {
@@ -32,7 +31,7 @@ impl Calendar {
 
     /// Goes to a later day. Days in between get no record, as if all nodes had been down.
     pub(crate) fn go_to(&self, company: &Company, day: i64) {
-        self.set(&company.services, day);
+        self.set(&company.cluster, &company.services, day);
     }
 
     /// Waits until each node has written to the record of a day. It then has also completed the day before.
@@ -52,9 +51,9 @@ impl Calendar {
         .await;
     }
 
-    fn set(&self, services: &Services, day: i64) {
+    fn set(&self, cluster: &Cluster, services: &Services, day: i64) {
         let seconds = self.ahead + day * DAY;
-        self.clocks.jump(seconds);
+        cluster.jump(seconds);
         services.gitlab.shift_clock(seconds);
         services.github.shift_clock(seconds);
     }
@@ -65,7 +64,7 @@ pub(crate) async fn wait_for_record(company: &Company, project: &str, version: &
     let (upstream, rest) = version.split_once('/').expect("it has an upstream");
     let (name, number) = rest.split_once('@').expect("it has a version");
     let path = format!("/api/v1/upstreams/{upstream}/crates/{name}/{number}/users");
-    for node in nodes(&company.cluster) {
+    for node in company.cluster.admins() {
         wait_until_within(&format!("{project} is recorded"), BEFORE_FALLBACK, async || {
             node.get(&path).await.text().contains(project)
         })

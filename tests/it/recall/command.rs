@@ -2,13 +2,12 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Cluster, NpmPackage, Outcome, cratekeeper};
+use cratekeeper_tests::{Cluster, NpmPackage, Outcome, cratekeeper, small_image};
 use serde_json::Value;
 use tokio::process::Command;
 
 use super::withdrawal::{recall_at, run, succeeds};
 use super::{Company, Services};
-use crate::images::small_image;
 
 const DEBUG: &str = "npm/debug@4.4.2";
 
@@ -20,7 +19,7 @@ async fn company() -> Company {
     company.download(&api, &company.public("debug", "4.4.2")).await;
     api.image("shop/api").push("1.0", &small_image(1)).await;
     for (job, name) in [(&api, "@acme/client"), (&batch, "@acme/batch")] {
-        let published = job.publish_npm(&NpmPackage::new(name, "1.0.0")).await;
+        let published = job.publish(&NpmPackage::new(name, "1.0.0")).await;
         published.expect_ok(name);
     }
     let pods = company.job("gitlab:shop/deploy").image("shop/api");

@@ -1,19 +1,15 @@
 //! What a recall concludes as days pass, and how it says what it does not know.
 
-use cratekeeper_tests::NO_TOKEN;
+use cratekeeper_tests::{NO_TOKEN, small_image};
 use serde_json::json;
 
 use super::calendar::{Calendar, wait_for_record};
 use super::{Services, listed, recall, warnings};
-use crate::images::small_image;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_update_ends_the_suspicion() {
     let services = Services::start().await;
-    let started = Calendar::start(services.setup(3), services).await;
-    let Some((company, calendar)) = started else {
-        return;
-    };
+    let (company, calendar) = Calendar::start(services.setup(3), services).await;
     let [old, new] = ["4.21.0", "4.21.2"].map(|version| company.public("express", version));
     let project = "github:shop/api";
     let release = async |tag: &str, seed| {
@@ -43,9 +39,7 @@ async fn an_update_ends_the_suspicion() {
 async fn a_recall_never_claims_that_no_one_is_affected() {
     let services = Services::start().await;
     let open = services.setup(3).set("registry.read_access", "public");
-    let Some((company, calendar)) = Calendar::start(open, services).await else {
-        return;
-    };
+    let (company, calendar) = Calendar::start(open, services).await;
     let (debug, other) = (company.public("debug", "4.4.2"), company.public("ms", "2.1.3"));
     let admin = company.cluster.admin_at(1);
     let unused = company.cluster.command(&["recall", "npm/debug@4.4.2"]).await;

@@ -5,19 +5,16 @@ use std::ops::Range;
 use cratekeeper_domain::NEWEST_LEVEL;
 use cratekeeper_tests::{
     Cluster, NpmPackage, NpmUpstream, Package, PypiUpstream, PythonFile, Upstream, WebhookReceiver,
-    Wheel, amount, older_release, wait_until,
+    Wheel, amount, mirrored_crate_path, mirroring_npm, mirroring_python, npm_tarball_path,
+    older_release, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{Company, Services, recall};
 use crate::backups::run_release;
-use crate::mirror;
-use crate::public::{
-    apply, get_again, list_path, mirroring_npm, nodes, tarball_path, use_version, versions,
-};
-use crate::public_python::{list, mirroring_python};
-use crate::rebuild::verified;
+use crate::public::{get_again, list_path, versions};
+use crate::public_python::list;
 
 /// Writes a list in which half of the versions belong to `kit`, and returns its path.
 fn worm(cluster: &Cluster, numbers: Range<usize>, last: &str) -> String {
@@ -48,17 +45,17 @@ async fn a_denial_outlasts_new_policies_and_general_exceptions() {
     let deny = [&both[..], &["--reason", "SEC-77"]].concat();
     cluster.command(&deny).await;
     cluster.command(&deny).await;
-    apply(cluster, "rule = []", &[]).await;
+    cluster.apply_policy("rule = []", &[]).await;
     cluster.command(&["policy", "disallow", &package]).await;
     cluster.command(&allow).await;
-    let denied = [tarball_path(&bad), mirror::tarball_path("ring", "1.0.0")];
-    for node in nodes(cluster) {
+    let denied = [npm_tarball_path(&bad), mirrored_crate_path("ring", "1.0.0")];
+    for node in cluster.admins() {
         for path in &denied {
             let refusal = node.get(path).await;
             assert_eq!(refusal.status, 403, "{path}");
             assert!(refusal.text().contains("the policy denies"), "{refusal:?}");
         }
-        node.get(&tarball_path(&good)).await.expect_ok("another");
+        node.get(&npm_tarball_path(&good)).await.expect_ok("another");
     }
     let answer = recall(&admin, &version).await;
     assert_eq!(answer["versions"][0]["rule"], format!("{version} denied"));
@@ -133,8 +130,8 @@ async fn a_long_list_of_versions_is_denied_and_undone() {
     let setup = mirroring_npm(1, &upstream).set("webhook.security", receiver.settings());
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
-    use_version(&cluster, &bad).await;
-    let status = async |package| admin.get(&tarball_path(package)).await.status;
+    cluster.use_version(&bad).await;
+    let status = async |package| admin.get(&npm_tarball_path(package)).await.status;
 
     let file = worm(&cluster, 0..1_000, "npm/@acme/ui@1.0.0");
     let deny = ["policy", "deny", "--file", &file, "--reason", "SEC-77"];
@@ -174,9 +171,9 @@ async fn a_long_list_of_versions_is_denied_and_undone() {
     assert_eq!(status(&good).await, 403);
     cluster.command(&["policy", "deny", "npm/kit", "--undo"]).await;
 
-    apply(&cluster, "rule = []", &[]).await;
+    cluster.apply_policy("rule = []", &[]).await;
     cluster.nodes[0].stop().await;
-    verified(&cluster.nodes[0], "with many denials").await;
+    cluster.nodes[0].verify_derived_data("with many denials").await;
     cluster.nodes[0].start_and_wait().await;
     assert_eq!([status(&good).await, status(&bad).await], [200, 403]);
 
@@ -206,9 +203,9 @@ async fn denials_of_both_releases_hold_during_and_after_an_upgrade() {
         outcome.stdout
     };
     let expect = async |cluster: &Cluster, statuses: [u16; 3]| {
-        for node in nodes(cluster) {
+        for node in cluster.admins() {
             for (package, status) in packages.iter().zip(statuses) {
-                let answer = node.get(&tarball_path(package)).await;
+                let answer = node.get(&npm_tarball_path(package)).await;
                 assert_eq!(answer.status, status, "{}", answer.text());
             }
         }

@@ -1,11 +1,11 @@
 //! Someone on call follows `docs/recall.md`, word for word.
 
-use cratekeeper_tests::{ClientNetwork, NpmPackage, cratekeeper, pages};
+use cratekeeper_tests::{
+    ClientNetwork, NpmPackage, cratekeeper, npm_tarball_path, pages, small_image,
+};
 
 use super::calendar::Calendar;
 use super::{Services, recall};
-use crate::images::small_image;
-use crate::public::tarball_path;
 
 fn steps() -> [String; 5] {
     let page = pages().into_iter().find(|it| it.path == "docs/recall.md");
@@ -17,10 +17,7 @@ fn steps() -> [String; 5] {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_ten_minutes_work_as_written() {
     let services = Services::start().await;
-    let started = Calendar::start(services.setup(1), services).await;
-    let Some((company, _calendar)) = started else {
-        return;
-    };
+    let (company, _calendar) = Calendar::start(services.setup(1), services).await;
     let (cluster, admin) = (&company.cluster, company.cluster.admin());
     let Some(network) = ClientNetwork::new(&cluster.scratch, "recall", &["script"]).await else {
         return;
@@ -29,7 +26,7 @@ async fn the_first_ten_minutes_work_as_written() {
     company.download(&job, &debug).await;
     job.image("shop/api").push("1.0", &small_image(1)).await;
     let library = NpmPackage::new("@acme/ui", "1.0.0");
-    job.publish_npm(&library).await.expect_ok("a package");
+    job.publish(&library).await.expect_ok("a package");
     let batch = company.job("github:shop/batch").image("shop/batch");
     batch.push("2.1", &small_image(2)).await;
 
@@ -45,7 +42,7 @@ async fn the_first_ten_minutes_work_as_written() {
     };
     let states = async || {
         let answer = recall(&admin, "npm/debug@4.4.2").await;
-        let file = job.get(&tarball_path(&debug)).await;
+        let file = job.get(&npm_tarball_path(&debug)).await;
         let image = job.image("shop/api").get("manifests/1.0").await;
         let is_yanked = answer["releases"][1]["yanked"] == true;
         (file.status, image.status, is_yanked)

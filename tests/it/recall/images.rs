@@ -1,21 +1,18 @@
 //! Images contain the layers of their base, so a recall follows them.
 
-use cratekeeper_tests::{ImageContent, PackageUser};
+use cratekeeper_tests::{ImageContent, PackageUser, small_image};
 use serde_json::json;
 
 use super::builds::{build_image, npm_job};
 use super::calendar::Calendar;
 use super::{Company, Services, listed, recall};
-use crate::images::small_image;
 use crate::public::clients::{Office, write_app};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn images_on_affected_images_are_found() {
     let services = Services::start().await;
     let setup = services.setup(3).balanced();
-    let Some((company, _calendar)) = Calendar::start(setup, services).await else {
-        return;
-    };
+    let (company, _calendar) = Calendar::start(setup, services).await;
     let Some(office) = Office::open_with(&company.cluster, "recall", &["npm", "buildah"]).await
     else {
         return;
@@ -56,10 +53,7 @@ pub(super) fn on_top_of(base: &ImageContent, seed: u64, layers: usize) -> ImageC
 #[tokio::test(flavor = "multi_thread")]
 async fn old_layers_are_never_suspicious() {
     let services = Services::start().await;
-    let started = Calendar::start(services.setup(3), services).await;
-    let Some((company, calendar)) = started else {
-        return;
-    };
+    let (company, calendar) = Calendar::start(services.setup(3), services).await;
     let (debug, other) = (company.public("debug", "4.4.2"), company.public("ms", "2.1.3"));
     let (api, web) = ("gitlab:shop/api", "gitlab:shop/web");
     let push = async |project: &str, name: &str, image: &ImageContent| {

@@ -3,20 +3,20 @@
 use std::fs;
 use std::process::Command;
 
-use cratekeeper_tests::{NpmPackage, Reply, WebhookReceiver, wait_for};
+use cratekeeper_tests::{
+    NpmPackage, Reply, WebhookReceiver, npm_tarball_path, small_image, wait_for,
+};
 use futures::{StreamExt, stream};
 use serde_json::{Value, json};
 
 use super::{Company, Services};
-use crate::images::small_image;
-use crate::public::{recorded, set_rules, tarball_path};
 
 /// A worm has infected this many versions of this many packages.
 const WORM: [usize; 2] = [25, 40];
 
 async fn deny(company: &Company, packages: &[&str]) {
     let rule = |name| json!({"name": name, "deny": {"package": format!("npm:{name}")}});
-    set_rules(&company.cluster.admin(), packages.iter().map(rule).collect()).await;
+    company.cluster.admin().set_rules(packages.iter().map(rule).collect()).await;
 }
 
 async fn hide(company: &Company, image: &str) {
@@ -111,10 +111,10 @@ async fn a_worm_causes_one_short_message(company: &Company, [all, chat]: [&Webho
         Vec::from_iter((0..30).map(|number| company.job(&format!("gitlab:shop/app-{number}"))));
     let downloads = stream::iter(infected.iter().zip(jobs.iter().cycle()));
     let downloading = downloads.for_each_concurrent(8, async |(package, job)| {
-        job.get(&tarball_path(package)).await.expect_ok("a file");
+        job.get(&npm_tarball_path(package)).await.expect_ok("a file");
     });
     downloading.await;
-    recorded(&company.cluster.admin(), "public_file_used", infected.len() + 1).await;
+    company.cluster.admin().recorded("public_file_used", infected.len() + 1).await;
     deny(company, &["worm-*"]).await;
     let worm = message(all, "worm-").await;
     let (data, bytes) = (&worm["data"], worm.to_string().len());

@@ -1,13 +1,12 @@
 //! A recall finds a version under all its spellings, and warns if the records may have it under another name.
 
-use cratekeeper_tests::{NpmPackage, Package, PypiUpstream, Upstream, Wheel};
+use cratekeeper_tests::{
+    NpmPackage, Package, PypiUpstream, Upstream, Wheel, mirrored_crate_path, small_image,
+};
 use serde_json::{Value, json};
 
 use super::withdrawal::{recall_at, run};
 use super::{Company, Services, listed, recall, warnings};
-use crate::images::small_image;
-use crate::mirror;
-use crate::public::recorded;
 use crate::public_python::file_path;
 
 const AUDIT: &str = "/npm/-/npm/v1/security/advisories/bulk";
@@ -30,10 +29,10 @@ async fn python_versions_and_crates_are_found_in_any_spelling() {
         job(name).get(&path).await.expect_ok(&path);
     }
     crates.add(&Package::new("Curl-Sys", "0.4.1+curl-8.1"));
-    let path = mirror::tarball_path("Curl-Sys", "0.4.1+curl-8.1");
+    let path = mirrored_crate_path("Curl-Sys", "0.4.1+curl-8.1");
     job("rust").get(&path).await.expect_ok(&path);
-    recorded(&admin, "public_file_used", 3).await;
-    recorded(&admin, "version_used", 1).await;
+    admin.recorded("public_file_used", 3).await;
+    admin.recorded("version_used", 1).await;
     for (seed, name) in (1..).zip(["plain", "cpu", "fixed", "rust"]) {
         let image = job(name).image(&format!("shop/{name}"));
         image.push("1", &small_image(seed)).await;
@@ -70,9 +69,9 @@ async fn names_of_another_ecosystem_are_found_or_cause_a_warning() {
     let path = file_path(&admin, &wheel).await;
     company.job("gitlab:shop/chat").get(&path).await.expect_ok(&path);
     company.download(&web, &company.public("tinted", "4.4.2")).await;
-    recorded(&admin, "public_file_used", 2).await;
+    admin.recorded("public_file_used", 2).await;
     let own = NpmPackage::new("@acme/ui", "1.0.0");
-    web.publish_npm(&own).await.expect_ok("a package");
+    web.publish(&own).await.expect_ok("a package");
 
     let list =
         "pypi:fast-llm:1.82.7\nnpm:tinted@4.4.2\nnpm:@acme/ui@1.0.0\ncomposer:kit/lang:1.0\n";
@@ -110,7 +109,7 @@ async fn other_names_of_a_version_cause_a_warning() {
     let moved = recall(&admin, "image:shop/base@latest").await;
 
     let own = NpmPackage::new("@acme/ui", "1.0.0");
-    job.publish_npm(&own).await.expect_ok("a package");
+    job.publish(&own).await.expect_ok("a package");
     // The job has got the package of a stranger from the public registry.
     let lock_file = json!({"@acme/ui": ["99.0.0"]});
     job.post(AUDIT, &lock_file).await.expect_ok("an audit");

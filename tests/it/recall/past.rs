@@ -4,14 +4,15 @@ mod output;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cratekeeper_tests::lab::{DAY, HOUR};
 use cratekeeper_tests::{
-    NpmPackage, OsvReport, Package, PypiUpstream, Upstream, Wheel, seed, wait_for, wait_until,
+    NpmPackage, OsvReport, Package, PypiUpstream, Upstream, Wheel, mirrored_crate_path,
+    npm_tarball_path, seed, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 
 use super::calendar::Calendar;
 use super::{Company, Services};
-use crate::public::{DAY, HOUR, nodes, recorded, set_rules, tarball_path};
 pub(crate) use output::later_advisories_stop_nothing;
 
 const PROJECTS: [&str; 3] = ["gitlab:shop/api", "gitlab:shop/web", "github:shop/jobs"];
@@ -86,24 +87,24 @@ impl Planned {
     fn path(&self) -> String {
         let name = &self.name;
         match self.upstream {
-            "npm" => tarball_path(&NpmPackage::new(name, "1.0.0")),
+            "npm" => npm_tarball_path(&NpmPackage::new(name, "1.0.0")),
             "pypi" => format!("/pypi/files/{name}/{}", Wheel::new(name, "1.0.0").file_name()),
-            _ => crate::mirror::tarball_path(name, "1.0.0"),
+            _ => mirrored_crate_path(name, "1.0.0"),
         }
     }
 }
 
 impl World {
-    async fn start(nodes: usize, has_new_rules: bool) -> Option<World> {
+    async fn start(nodes: usize, has_new_rules: bool) -> World {
         let services = Services::start().await;
         let (crates, pypi) = (Upstream::start().await, PypiUpstream::start().await);
         let setup = services
             .setup(nodes)
             .set("upstream.crates-io", crates.settings())
             .set("upstream.pypi", pypi.settings());
-        let (company, calendar) = Calendar::start(setup, services).await?;
-        set_rules(&company.cluster.admin(), rules(has_new_rules)).await;
-        Some(World { company, calendar, crates, pypi })
+        let (company, calendar) = Calendar::start(setup, services).await;
+        company.cluster.admin().set_rules(rules(has_new_rules)).await;
+        World { company, calendar, crates, pypi }
     }
 
     /// Returns when events have the time of that day, and the history has what OSV reports on it.
@@ -160,7 +161,7 @@ impl World {
             events.len() >= uses
         })
         .await;
-        recorded(&admin, "public_version_reported", reports).await;
+        admin.recorded("public_version_reported", reports).await;
     }
 }
 
@@ -257,7 +258,7 @@ async fn a_replay_equals_what_the_rule_would_have_done() {
 
     let path = format!("/api/v1/policy/replay?since={}", real.calendar.date(0));
     let expected = ["part-", "banned-"].map(|prefix| experience.projects(prefix));
-    for node in nodes(&real.company.cluster) {
+    for node in real.company.cluster.admins() {
         let past = wait_for(&format!("the projects are {expected:?}"), async || {
             let answer = node.post(&path, &json!({"rule": rules(true)})).await;
             let past = answer.expect_ok(&path).json()["past"].take();

@@ -16,7 +16,6 @@ use super::calendar::Calendar;
 use super::unnamed::{accepting_old_tokens, download_with_old_token};
 use super::{Company, PACKAGES, Services, recall_with_all_nodes};
 use crate::old_addresses::tokens::accepting_valid;
-use crate::public::set_rules;
 use packages::{Dependency, FORMATS, Upstreams, publish, publish_libraries, release_name};
 use plan::{BAD_MINORS, Credential, PEOPLE, Plan, Settings, Step};
 use truth::{Checks, Trace, Truth};
@@ -30,9 +29,7 @@ async fn every_release_with_a_bad_version_is_named_or_unknown() {
             "CRATEKEEPER_SEED={seed}: {} nodes, {:?}",
             plan.nodes, plan.first_settings
         )]);
-        let Some(mut run) = Run::start(&plan).await else {
-            return;
-        };
+        let mut run = Run::start(&plan).await;
 
         for (number, step) in plan.steps.iter().enumerate() {
             diary.0.push(format!("{number}: {step:?}"));
@@ -70,8 +67,7 @@ struct Run {
 }
 
 impl Run {
-    /// Returns `None` if clocks cannot jump on this machine.
-    async fn start(plan: &Plan) -> Option<Run> {
+    async fn start(plan: &Plan) -> Run {
         let (services, upstreams) = (Services::start().await, Upstreams::start().await);
         let old = TokenServer::start(accepting_valid).await;
         for minor in [0].into_iter().chain(BAD_MINORS) {
@@ -83,10 +79,10 @@ impl Run {
         for (key, value) in configuration(plan.first_settings) {
             setup = setup.set(key, value);
         }
-        let (company, calendar) = Calendar::start(setup, services).await?;
+        let (company, calendar) = Calendar::start(setup, services).await;
 
         let admin = company.cluster.admin();
-        set_rules(&admin, json!([])).await;
+        admin.set_rules(json!([])).await;
         for minor in BAD_MINORS {
             publish_libraries(&admin, minor).await;
         }
@@ -98,7 +94,7 @@ impl Run {
         }
         company.cluster.wait_converged().await;
 
-        Some(Run {
+        Run {
             company,
             calendar,
             day: 0,
@@ -106,7 +102,7 @@ impl Run {
             tokens,
             truth: Truth::default(),
             _servers: (upstreams, old),
-        })
+        }
     }
 
     async fn take(&mut self, number: usize, step: &Step, checks: &mut Checks) {

@@ -1,22 +1,17 @@
 //! A node that stops loses no download. One that crashes does, however soon it returns.
 
-use cratekeeper_tests::avoid_midnight;
+use cratekeeper_tests::{avoid_midnight, npm_tarball_path, small_image};
 use serde_json::json;
 
 use super::calendar::Calendar;
 use super::{Company, Services, listed, recall, warnings};
-use crate::images::small_image;
-use crate::public::tarball_path;
 
 const DEBUG: &str = "npm/debug@4.4.2";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_crash_causes_a_warning_and_a_stop_does_not() {
     let services = Services::start().await;
-    let started = Calendar::start(services.setup(1), services).await;
-    let Some((mut company, calendar)) = started else {
-        return;
-    };
+    let (mut company, calendar) = Calendar::start(services.setup(1), services).await;
     let [debug, other] = [("debug", "4.4.2"), ("ms", "2.1.3")].map(|it| company.public(it.0, it.1));
     let (admin, web) = (company.cluster.admin(), "gitlab:shop/web");
     company.download(&admin, &debug).await;
@@ -30,7 +25,7 @@ async fn a_crash_causes_a_warning_and_a_stop_does_not() {
     assert_eq!(recall(&admin, DEBUG).await["warnings"], json!([]));
     calendar.wait_for_writes(&company, 1).await;
 
-    let (job, path) = (company.job(web), tarball_path(&debug));
+    let (job, path) = (company.job(web), npm_tarball_path(&debug));
     job.get(&path).await.expect_ok(&path);
     job.image("shop/web").push("2", &small_image(2)).await;
     company.cluster.nodes[0].kill();
@@ -54,7 +49,7 @@ async fn a_long_list_names_what_a_crash_may_have_hidden() {
     company.cluster.nodes[0].start_and_wait().await;
 
     // The event of the first download is usually lost, too.
-    let (job, path) = (company.job(web), tarball_path(&debug));
+    let (job, path) = (company.job(web), npm_tarball_path(&debug));
     job.get(&path).await.expect_ok(&path);
     job.image("shop/web").push("1", &small_image(1)).await;
     company.cluster.nodes[0].kill();

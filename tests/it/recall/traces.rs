@@ -2,13 +2,12 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Client, ImageContent, OsvReport, avoid_midnight, wait_for};
+use cratekeeper_tests::{Client, ImageContent, OsvReport, avoid_midnight, small_image, wait_for};
 use serde_json::{Value, json};
 use time::{Duration, OffsetDateTime};
 
 use super::images::on_top_of;
 use super::{Company, Services, listed, recall, warnings};
-use crate::images::small_image;
 
 const DEBUG: &str = "npm/debug@4.4.2";
 
@@ -120,7 +119,7 @@ async fn a_recall_names_what_it_knows_and_what_it_lacks() {
     assert!(warnings(&alone, "node").contains("has not answered"));
     assert!(!warnings(&alone, "no_majority").is_empty(), "{alone}");
 
-    let records = company.cluster.scratch.path().join("tarballs");
+    let records = company.cluster.store();
     fs::rename(&records, records.with_extension("away")).expect("it can be moved");
     let blind = recall(&admin, DEBUG).await;
     assert!(warnings(&blind, "missing_day").contains("from the store"));

@@ -1,13 +1,14 @@
 //! A client without a name can be any job. The records decide that, and not today's configuration.
 
-use cratekeeper_tests::{Answer, Client, Cluster, NO_TOKEN, Setup, TokenServer, avoid_midnight};
+use cratekeeper_tests::{
+    Answer, Client, Cluster, NO_TOKEN, Setup, TokenServer, avoid_midnight, npm_tarball_path,
+    small_image,
+};
 use reqwest::Method;
 use serde_json::json;
 
 use super::{Company, Services, listed, recall};
-use crate::images::small_image;
 use crate::old_addresses::tokens::accepting_valid;
-use crate::public::{recorded, tarball_path};
 
 const DEBUG: &str = "npm/debug@4.4.2";
 const OLD_HOST: &str = "nexus.example.test";
@@ -38,9 +39,9 @@ async fn release(company: &Company, download: impl AsyncFnOnce(&Client, &str) ->
     let job = company.job("gitlab:shop/api");
     company.download(&job, &company.public("ms", "2.1.3")).await;
 
-    let path = tarball_path(&company.public("debug", "4.4.2"));
+    let path = npm_tarball_path(&company.public("debug", "4.4.2"));
     download(&job, &path).await.expect_ok(&path);
-    recorded(&company.cluster.admin(), "public_file_used", 2).await;
+    company.cluster.admin().recorded("public_file_used", 2).await;
 
     job.image("shop/api").push("1.0", &small_image(1)).await;
 }

@@ -4,13 +4,12 @@ use std::process::Stdio;
 
 use cratekeeper_tests::{
     Client, Cluster, Gem, NpmPackage, Outcome, Package, Setup, Wheel, amount, cratekeeper, figure,
-    installed_tool,
+    installed_tool, serving_images, small_image, small_index,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::images::{serving_images, small_image, small_index, token_for};
 use crate::kill_points::ends_at;
 
 const ID: &str = "1c9d7a20b3e4f561";
@@ -79,7 +78,7 @@ async fn publish(admin: &Client, versions: &[&str]) {
     for version in versions {
         let (krate, ui) = (Package::new("anvils", version), NpmPackage::new("@acme/ui", version));
         admin.publish(&krate).await.expect_ok("a crate");
-        admin.publish_npm(&ui).await.expect_ok("an npm package");
+        admin.publish(&ui).await.expect_ok("an npm package");
     }
 }
 
@@ -212,8 +211,7 @@ async fn a_blocked_image_can_be_neither_pulled_nor_pushed() {
     let readers = json!({"readers": ["admin"]});
     let limited = admin.put_json(&format!("/api/v1/limits/{API}"), &readers).await;
     limited.expect_ok("a reading limit");
-    admin.publisher("bob").await;
-    let bob = token_for(&admin, "bob", &["image:*"]).await;
+    let bob = admin.publisher_of("bob", &["image:*"]).await;
     let platform = format!("manifests/{}", index.parts[0].digest());
     assert_eq!(bob.image("shop/api").get(&platform).await.status, 404);
     bob.image("bobs").push("1", &index).await;
@@ -284,7 +282,7 @@ async fn an_own_version_includes_its_local_versions_and_platforms() {
     let admin = cluster.admin();
     for (python, ruby) in [("2.0", "2.0"), ("2.0+cpu", "2.0-java"), ("2.0.1", "2.0.1")] {
         let (wheel, gem) = (Wheel::new("kit", python), Gem::new("kit", ruby).bytes());
-        admin.publish_wheel(&wheel).await.expect_ok(python);
+        admin.publish(&wheel).await.expect_ok(python);
         let pushing = admin.send(Method::POST, "/gems/api/v1/gems", Some(gem.into()));
         pushing.await.expect_ok(ruby);
     }

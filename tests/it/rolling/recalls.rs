@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use cratekeeper_domain::NEWEST_LEVEL;
-use cratekeeper_tests::{Client, NpmPackage, older_release, previous_release, wait_until};
+use cratekeeper_tests::{
+    Client, NpmPackage, npm_tarball_path, older_release, previous_release, small_image, wait_until,
+};
 use serde_json::{Value, json};
 
 use super::{change, feature_level};
-use crate::images::small_image;
-use crate::public::{nodes, tarball_path};
 use crate::recall::calendar::Calendar;
 use crate::recall::{Company, Services, listed, recall_with_all_nodes};
 
@@ -46,10 +46,7 @@ async fn upgrades_from_0_4_0_change_no_recall_and_no_denial() {
 async fn upgrade_and_compare(previous: &Path, normalize: Normalize) {
     let services = Services::start().await;
     let setup = services.setup(3).set("node.drain_linger_seconds", 0);
-    let started = Calendar::start(setup.binary(previous), services).await;
-    let Some((mut company, calendar)) = started else {
-        return;
-    };
+    let (mut company, calendar) = Calendar::start(setup.binary(previous), services).await;
     let mut expected = use_and_deny(&company, &calendar).await;
 
     for (place, binary) in [(0, None), (1, None), (0, Some(previous)), (2, None)] {
@@ -108,8 +105,8 @@ async fn use_and_deny(company: &Company, calendar: &Calendar) -> Expected {
 }
 
 async fn check_all_nodes(company: &Company, expected: &mut Expected, normalize: Normalize) {
-    let clients = nodes(&company.cluster);
-    let path = tarball_path(&NpmPackage::new("chalk", "5.6.1"));
+    let clients = company.cluster.admins();
+    let path = npm_tarball_path(&NpmPackage::new("chalk", "5.6.1"));
     for client in &clients {
         let project = format!("gitlab:shop/late-{:02}", expected.projects.len());
         let job = client.with_token(company.job(&project).token());
@@ -151,5 +148,5 @@ async fn refusal(client: &Client) -> String {
 }
 
 fn denied_path() -> String {
-    tarball_path(&NpmPackage::new("debug", "4.4.2"))
+    npm_tarball_path(&NpmPackage::new("debug", "4.4.2"))
 }

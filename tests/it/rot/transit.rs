@@ -17,7 +17,6 @@ use tokio::task::JoinHandle;
 use super::damage::{files_below, inflict};
 use super::judge::{Verdict, judge, refusal};
 use super::{Rotting, Tally, setup};
-use crate::snapshots::applied;
 
 const NEVER: i64 = i64::MAX / 2;
 
@@ -144,7 +143,7 @@ async fn a_corrupt_snapshot_is_never_installed() {
         for _ in 0..15 {
             rotting.publish_at(0).await;
         }
-        let purged_before = applied(&rotting.cluster, 0).await;
+        let purged_before = rotting.cluster.applied(0).await;
         purge_beyond(&rotting.cluster, purged_before).await;
         let said_before = rotting.cluster.nodes[2].said().len();
         if round % 2 == 0 {

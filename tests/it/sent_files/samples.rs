@@ -4,13 +4,11 @@ use std::iter::repeat_with;
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Client, FileUpstream, Gem, GemUpstream, GoUpstream, ImageContent, ImageUpstream, MavenUpstream,
-    NpmPackage, NpmUpstream, Package, PypiUpstream, Reply, Setup, Upstream, Wheel, digest_of, zip,
+    Client, FORMATS, FileUpstream, Gem, GemUpstream, GoUpstream, ImageContent, ImageUpstream,
+    MavenUpstream, NpmPackage, NpmUpstream, Package, PypiUpstream, Reply, Setup, Upstream, Wheel,
+    digest_of, npm_tarball_path, zip,
 };
 use reqwest::Method;
-
-use crate::packages::all_formats::{self, FORMATS};
-use crate::public::tarball_path;
 
 /// Position of the byte that [`corrupted`] changes.
 pub(super) const WRONG_AT: usize = 5000;
@@ -35,17 +33,17 @@ pub(super) async fn publish(admin: &Client, bytes: usize) -> Vec<Sample> {
     let text = noise(bytes);
     admin.publish(&Package::new("own", "1.0.0").source(&text)).await.expect_ok("a crate");
     let npm = NpmPackage::new("@acme/own", "1.0.0").file("noise", text.clone());
-    admin.publish_npm(&npm).await.expect_ok("a tarball");
+    admin.publish(&npm).await.expect_ok("a tarball");
     let wheel = Wheel::new("own", "1.0").source(&text);
-    admin.publish_wheel(&wheel).await.expect_ok("a wheel");
-    let gem = Gem::new("own", "1.0").with(|it| it.source.clone_from(&text)).bytes();
-    admin.send(Method::POST, "/gems/api/v1/gems", Some(gem.into())).await.expect_ok("a gem");
+    admin.publish(&wheel).await.expect_ok("a wheel");
+    let gem = Gem::new("own", "1.0").with(|it| it.source.clone_from(&text));
+    admin.publish(&gem).await.expect_ok("a gem");
     let image = ImageContent::with(vec!["{}".into(), text.clone().into()]);
     admin.image("acme/own").push("1", &image).await;
 
     let mut paths = vec![
         "/api/v1/crates/own/1.0.0/download".to_owned(),
-        tarball_path(&npm),
+        npm_tarball_path(&npm),
         format!("/pypi/files/own/{}", wheel.file_name()),
         "/gems/gems/own-1.0.gem".to_owned(),
         format!("/v2/acme/own/blobs/{}", digest_of(text.as_bytes())),
@@ -60,7 +58,7 @@ pub(super) async fn publish(admin: &Client, bytes: usize) -> Vec<Sample> {
         assert!(answer.status < 300, "{path}: {}", answer.text());
         paths.push(path.to_owned());
     }
-    all_formats::publish(admin, "maven", "own").await;
+    admin.publish_sample("maven", "own").await;
 
     let mut samples = Vec::new();
     for path in paths {
@@ -133,7 +131,9 @@ impl Upstreams {
         let path = format!("/crates/{name}/1.0.0/download");
         add(format!("/upstream/crates-io{path}"), krate, &|it| self.crates.reply(&path, it));
         let npm = NpmPackage::new(name, "1.0.0").file("noise", text.clone());
-        add(tarball_path(&npm), self.npm.add(&npm), &|it| self.npm.reply_with_tarball(&npm, it));
+        add(npm_tarball_path(&npm), self.npm.add(&npm), &|it| {
+            self.npm.reply_with_tarball(&npm, it)
+        });
         let wheel = Wheel::new(name, "1.0").source(&text);
         let path = format!("/pypi/files/{name}/{}", wheel.file_name());
         add(path, self.pypi.add(&wheel), &|it| self.pypi.reply_with_file(&wheel, it));

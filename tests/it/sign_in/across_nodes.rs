@@ -1,9 +1,9 @@
 //! The steps of a sign-in reach different nodes.
 
-use cratekeeper_tests::{IdentityProvider, Visitor};
+use cratekeeper_tests::{IdentityProvider, Visitor, signing_in};
 use serde_json::json;
 
-use super::{assert_signed_in, signing_in, wait_for_login};
+use super::{assert_signed_in, wait_for_login};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sign_in_works_across_nodes() {

@@ -1,10 +1,10 @@
 //! Links that complete a sign-in work only once, and only in the browser that has begun it. Otherwise, people could be signed in to the account
 //! of someone else.
 
-use cratekeeper_tests::{IdentityProvider, Visitor};
+use cratekeeper_tests::{IdentityProvider, Visitor, signing_in};
 use serde_json::json;
 
-use super::{assert_refused, assert_signed_in, signing_in};
+use super::{assert_refused, assert_signed_in};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn forged_sign_in_links_are_rejected() {

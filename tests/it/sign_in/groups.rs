@@ -1,10 +1,10 @@
 //! The groups of a person decide about role and teams.
 
-use cratekeeper_tests::{Answer, Client, IdentityProvider, Package, Visitor};
+use cratekeeper_tests::{Answer, Client, IdentityProvider, Package, Visitor, signing_in};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::{assert_signed_in, signing_in};
+use super::assert_signed_in;
 
 const LACKS_GROUPS: &str = "The sign-in provider has not sent all of your groups";
 

@@ -1,9 +1,9 @@
 //! The provider, or someone who pretends to be the provider, sends a wrong ID token.
 
-use cratekeeper_tests::{CLIENT_ID, IdentityProvider, Jwt, JwtKey, Reply, Visitor};
+use cratekeeper_tests::{CLIENT_ID, IdentityProvider, Jwt, JwtKey, Reply, Visitor, signing_in};
 use serde_json::{Value, json};
 
-use super::{assert_refused, assert_signed_in, signing_in};
+use super::{assert_refused, assert_signed_in};
 
 /// A change of a token, and the beginning of the reason why nodes reject it.
 type Forgery = (fn(&mut Jwt), &'static str);

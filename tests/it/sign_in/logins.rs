@@ -1,9 +1,9 @@
 //! Newcomers choose their login, and cannot get an account of someone else whose login is their name.
 
-use cratekeeper_tests::{Cluster, IdentityProvider, PUBLISHER_SCOPES, Visitor};
+use cratekeeper_tests::{Cluster, IdentityProvider, PUBLISHER_SCOPES, Visitor, signing_in};
 use serde_json::json;
 
-use super::{assert_refused, assert_signed_in, link_to_provider, signing_in};
+use super::{assert_refused, assert_signed_in, link_to_provider};
 
 const TAKEN: &str = "the login `bob` is already taken; choose another one, or link the account with one of its tokens";
 /// Someone signs in to the account already.

@@ -1,10 +1,10 @@
 //! A cluster that contains nodes of an older release. Those would stop at the events of sign-ins and teams.
 
 use cratekeeper_domain::NEWEST_LEVEL;
-use cratekeeper_tests::{IdentityProvider, Visitor, wait_until};
+use cratekeeper_tests::{IdentityProvider, Visitor, signing_in, wait_until};
 use serde_json::json;
 
-use super::{assert_refused, assert_signed_in, signing_in};
+use super::{assert_refused, assert_signed_in};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn older_nodes_reject_level_4() {

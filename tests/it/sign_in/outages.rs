@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use cratekeeper_tests::{Client, IdentityProvider, NO_TOKEN, Package, Reply, Visitor, wait_until};
+use cratekeeper_tests::{
+    Client, IdentityProvider, NO_TOKEN, Package, Reply, Visitor, signing_in, wait_until,
+};
 use futures::StreamExt;
 use serde_json::json;
 
 use super::sign_out::report_sign_out;
-use super::{assert_refused, assert_signed_in, signing_in};
+use super::{assert_refused, assert_signed_in};
 
 const UNKNOWN_KEYS: usize = 1000;
 const CONCURRENT_REQUESTS: usize = 20;

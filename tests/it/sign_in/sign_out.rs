@@ -1,10 +1,12 @@
 //! People sign out here or at the provider.
 
-use cratekeeper_tests::{Answer, CLIENT_ID, Client, Cluster, IdentityProvider, NO_TOKEN, Visitor};
+use cratekeeper_tests::{
+    Answer, CLIENT_ID, Client, Cluster, IdentityProvider, NO_TOKEN, Visitor, signing_in,
+};
 use reqwest::Method;
 use serde_json::json;
 
-use super::{assert_signed_in, link_to_provider, signing_in, wait_for_login};
+use super::{assert_signed_in, link_to_provider, wait_for_login};
 
 const COOKIE: &str = "cratekeeper-session";
 

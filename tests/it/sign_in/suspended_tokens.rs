@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Client, IdentityProvider, Visitor, figure, wait_until_within, within};
+use cratekeeper_tests::lab::DAY;
+use cratekeeper_tests::{Client, IdentityProvider, Visitor, signing_in, wait_until_within, within};
 use serde_json::json;
 
-use super::{SESSION_TIMEOUT, assert_signed_in, signing_in};
+use super::{SESSION_TIMEOUT, assert_signed_in};
 
-const DAY: i64 = 24 * 60 * 60;
 /// The nodes report their clocks more often than this.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Any token may read this, as long as it works.
@@ -16,21 +15,9 @@ const PATH: &str = "/index/config.json";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
-    let name = "suspended_tokens";
     let provider = IdentityProvider::start().await;
     let setup = signing_in(3, &provider).set("registry.read_access", "authenticated");
-    let mut clocks = Vec::new();
-    let cluster = setup
-        .start_with(|cluster| {
-            for node in &mut cluster.nodes {
-                clocks.extend(FakeClock::of(node, &cluster.scratch));
-            }
-        })
-        .await;
-    if clocks.len() < 3 {
-        let why = "skipped: libfaketime is not installed: run scripts/setup";
-        return figure(name, why);
-    }
+    let cluster = setup.with_clocks().start().await;
     provider.set_person(&json!({"sub": "1", "preferred_username": "alice"}));
     let device = Visitor::new(&cluster.public_url);
     assert_signed_in(&device.sign_in().await);
@@ -51,7 +38,7 @@ async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
     make_alice_administrator(&chief).await;
     assert!(is_told_to_ask_alice(&colleague).await);
 
-    clocks.iter().for_each(|clock| clock.jump(31 * DAY));
+    cluster.jump(31 * DAY);
     provider.shift_clock(31 * DAY);
     let reason = format!(
         "cannot use token {id}: alice has not signed in for 30 days. Sign in at {}/me to reactivate it",

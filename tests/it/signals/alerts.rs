@@ -6,9 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use cratekeeper_domain::Feature;
 use cratekeeper_tests::lab::{self, SmallDisk};
-use cratekeeper_tests::{Scrape, Setup, promtool, workspace};
-
-use crate::images::serving_images;
+use cratekeeper_tests::{Scrape, Setup, promtool, serving_images, workspace};
 
 /// When the rules are evaluated for the last time. Some alerts need three days and two hours.
 const HOURS: u64 = 75;

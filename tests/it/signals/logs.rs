@@ -61,7 +61,7 @@ async fn only_faults_show_cargo_their_request_id_on_one_node() {
     let package = Package::new("lost", "1.0.0");
     admin.publish(&package).await.expect_ok("a publish");
     // The node may be writing there, so a removal could fail.
-    let store = cluster.scratch.path().join("tarballs");
+    let store = cluster.store();
     std::fs::rename(&store, store.with_extension("lost")).expect("the store can go");
     let fault = admin.download("lost", "1.0.0").await;
     assert!(fault.status >= 500, "{}", fault.status);

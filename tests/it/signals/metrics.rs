@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Cluster, NO_TOKEN, Package, Setup, figure, promtool, wait_until, workspace,
+    Cluster, NO_TOKEN, Package, Setup, Workload, figure, promtool, wait_until, workspace,
 };
 use reqwest::Method;
 
 use super::{Metric, catalogue, command};
-use crate::workload::Workload;
 
 /// Metrics for problems that this test does not cause. They exist, but are 0.
 const QUIET: [&str; 5] = [

@@ -3,13 +3,8 @@
 use std::fs;
 use std::path::PathBuf;
 
-use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Client, Cluster, Scratch, Setup, wait_until};
+use cratekeeper_tests::{Client, Cluster, FORMATS, LAST_SWEEP, Scratch, Setup, wait_until};
 use time::{Date, Duration, OffsetDateTime};
-
-use crate::images::passing_time::LAST_SWEEP;
-use crate::packages::all_formats::FORMATS;
-use crate::packages::names::publisher;
 
 /// The 90 records of downloads are used again, so the leader must fold them in between.
 const DAYS_PER_JUMP_MAX: i64 = 80;
@@ -18,32 +13,25 @@ pub(crate) const WAITING_DAYS: i64 = 8;
 
 pub(crate) struct Calendar {
     pub(crate) cluster: Cluster,
-    pub(crate) clocks: Vec<FakeClock>,
+
     /// How far the clocks are ahead.
     pub(crate) ahead: Duration,
 }
 
 impl Calendar {
-    /// Serves all formats. The clocks begin early in a day, so no test reaches midnight. Returns `None` without libfaketime.
-    pub(crate) async fn start(setup: Setup) -> Option<Calendar> {
+    /// Serves all formats. The clocks begin early in a day, so no test reaches midnight.
+    pub(crate) async fn start(setup: Setup) -> Calendar {
         Calendar::start_in(setup, Scratch::new()).await
     }
 
-    pub(crate) async fn start_in(setup: Setup, scratch: Scratch) -> Option<Calendar> {
+    pub(crate) async fn start_in(setup: Setup, scratch: Scratch) -> Calendar {
         let now = OffsetDateTime::now_utc();
         let begin = now.date().midnight().assume_utc() + Duration::DAY + Duration::HOUR;
         let ahead = Duration::seconds((begin - now).whole_seconds());
 
-        let mut clocks = Vec::new();
         let formats = [&FORMATS[..], &["image"]].concat();
-        let starting = setup.set("packages.formats", formats).start_in_with(scratch, |cluster| {
-            for node in &mut cluster.nodes {
-                let clock = FakeClock::of(node, &cluster.scratch);
-                clocks.extend(clock.inspect(|it| it.jump(ahead.whole_seconds())));
-            }
-        });
-        let cluster = starting.await;
-        (clocks.len() == cluster.nodes.len()).then_some(Calendar { cluster, clocks, ahead })
+        let setup = setup.set("packages.formats", formats).with_clocks_ahead(ahead.whole_seconds());
+        Calendar { cluster: setup.start_in(scratch).await, ahead }
     }
 
     pub(crate) fn now(&self) -> OffsetDateTime {
@@ -56,7 +44,7 @@ impl Calendar {
 
     /// Creates an account that can publish in all formats.
     pub(crate) async fn publisher(&self, login: &str) -> Client {
-        publisher(&self.cluster.admin(), login).await
+        self.cluster.admin().publisher_of_everything(login).await
     }
 
     /// Applies a file with retention rules, and returns what the command prints.
@@ -156,9 +144,7 @@ impl Calendar {
 
     fn advance(&mut self, time: Duration) {
         self.ahead += time;
-        for clock in &self.clocks {
-            clock.jump(self.ahead.whole_seconds());
-        }
+        self.cluster.jump(self.ahead.whole_seconds());
     }
 
     pub(super) async fn advance_and_share(&mut self, time: Duration) {

@@ -4,7 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use cratekeeper_tests::{
-    Client, ClientNetwork, NpmPackage, Setup, Tar, Visitor, Wheel, gzip, wait_until, zip,
+    Client, ClientNetwork, NpmPackage, Setup, Tar, TestPackage, Visitor, Wheel, gzip, wait_until,
+    zip,
 };
 use futures::future::join_all;
 use reqwest::Method;
@@ -80,18 +81,18 @@ async fn publish(client: &Client, format: &str, release: Release<'_>, needed: Op
                 .map(|(name, version)| json!({format!("acme-{name}"): format!("<={version}")}));
             let package = NpmPackage::new(&format!("acme-{name}"), version);
             let complete = package.field("dependencies", range.unwrap_or(json!({})));
-            client.publish_npm(&complete).await
+            client.publish(&complete).await
         }
-        PYTHON => client.publish_wheel(&wheel(release, needed)).await,
+        PYTHON => client.publish(&wheel(release, needed)).await,
         MAVEN => return deploy(client, release, needed).await,
         GO => {
             let required = needed.map(|(name, version)| {
                 format!("require example.com/acme/{name} v{version} // indirect\n")
             });
-            let module = format!("example.com/acme/{name}");
-            let go_mod = format!("module {module}\n{}", required.unwrap_or_default());
-            let archive = zip(&[("go.mod", &go_mod), ("kit.go", "package kit\n")]);
-            return put(client, &format!("/go/{module}/@v/v{version}.zip"), archive).await;
+            let module = TestPackage::new(&format!("{GO}{name}"), version)
+                .manifest(&required.unwrap_or_default())
+                .file("kit.go", "package kit\n");
+            client.publish(&module).await
         }
         _ => {
             let body = Some(gem(release, needed).into());
@@ -224,9 +225,7 @@ async fn install(network: &ClientNetwork, url: &str, (format, commands): (&str, 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn dependencies_of_kept_versions_resolve() {
-    let Some(mut calendar) = Calendar::start(Setup::nodes(1)).await else {
-        return;
-    };
+    let mut calendar = Calendar::start(Setup::nodes(1)).await;
     let (admin, url) = (calendar.cluster.admin(), calendar.cluster.public_url.clone());
     join_all(FORMATS.map(|format| publish_all(&admin, format))).await;
     // Maven 3.8 adds it to each extension.
@@ -269,13 +268,11 @@ fn stored(store: &Path, beginning: &str) -> PathBuf {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_of_a_format_goes_while_a_file_is_unreadable() {
-    let Some(mut calendar) = Calendar::start(Setup::nodes(1)).await else {
-        return;
-    };
+    let mut calendar = Calendar::start(Setup::nodes(1)).await;
     let admin = calendar.cluster.admin();
     join_all([GO, NPM].map(|format| publish_all(&admin, format))).await;
     publish(&admin, GO, ("tool", "1.0.0"), Some(("lib", "1.0.0"))).await;
-    let store = calendar.cluster.scratch.path().join("tarballs");
+    let store = calendar.cluster.store();
     let go_mod = stored(&store, "module example.com/acme/tool\n");
     let hidden = calendar.cluster.scratch.path().join("go.mod");
     fs::rename(&go_mod, &hidden).expect("it is writable");

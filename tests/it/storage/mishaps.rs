@@ -1,34 +1,28 @@
 //! Nothing is lost if a node hangs, or if the clock of the leader is wrong. The mutation tests also use these scenarios.
 
-use cratekeeper_tests::{Client, Scratch, Setup, wait_until};
+use cratekeeper_tests::{Client, Scratch, Setup, kit_address, prerelease, wait_until};
 
 use super::calendar::{Calendar, WAITING_DAYS};
-use crate::packages::names::versions::published;
-use crate::packages::prune::{address, prerelease};
 
 const KIT: &str = "npm:@acme/kit";
 const RULES: &str =
     r#"rule = [{ name = "nightlies", packages = ["npm:*"], keep = 1, unused = "7d" }]"#;
 
 /// Returns a registry whose rule has marked the first three of four versions, and deletes them in this many days.
-pub(crate) async fn before_deletions(
-    setup: Setup,
-    scratch: Scratch,
-    days: i64,
-) -> Option<Calendar> {
+pub(crate) async fn before_deletions(setup: Setup, scratch: Scratch, days: i64) -> Calendar {
     // The wait is never shorter than a week.
-    let mut calendar = Calendar::start_in(setup.set("images.restorable_days", 0), scratch).await?;
+    let mut calendar = Calendar::start_in(setup.set("images.restorable_days", 0), scratch).await;
     for number in 1..=4 {
-        published(&calendar.cluster.admin(), KIT, &prerelease("npm", number)).await;
+        calendar.cluster.admin().must_publish(KIT, &prerelease("npm", number)).await;
     }
     calendar.apply(RULES).await;
     calendar.run_after(8).await;
     calendar.run_after(WAITING_DAYS - days).await;
-    Some(calendar)
+    calendar
 }
 
 async fn can_download(client: &Client, number: u8) -> bool {
-    let path = address("npm", &prerelease("npm", number));
+    let path = kit_address("npm", &prerelease("npm", number));
     client.get(&path).await.status == 200
 }
 
@@ -62,7 +56,7 @@ pub(crate) async fn a_wrong_clock_ends_no_deadline(calendar: &mut Calendar) {
     let before = runs();
     for (step, days) in [(0, 365), (1, 1), (2, 1)] {
         let ahead = calendar.ahead + time::Duration::days(days);
-        calendar.clocks[(leader + step) % 3].jump(ahead.whole_seconds());
+        calendar.cluster.jump_at((leader + step) % 3, ahead.whole_seconds());
     }
     wait_until("the next run", async || runs() > before).await;
 
@@ -73,18 +67,14 @@ pub(crate) async fn a_wrong_clock_ends_no_deadline(calendar: &mut Calendar) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn frozen_nodes_and_wrong_clocks_lose_no_version() {
-    let Some(mut calendar) = before_deletions(Setup::nodes(3), Scratch::new(), 2).await else {
-        return;
-    };
+    let mut calendar = before_deletions(Setup::nodes(3), Scratch::new(), 2).await;
     a_wrong_clock_ends_no_deadline(&mut calendar).await;
     the_run_waits_for_a_frozen_node(&mut calendar).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_weekend_without_nodes_adds_only_its_length() {
-    let Some(mut calendar) = before_deletions(Setup::nodes(1), Scratch::new(), 2).await else {
-        return;
-    };
+    let mut calendar = before_deletions(Setup::nodes(1), Scratch::new(), 2).await;
     start_again_after(&mut calendar, 3).await;
     assert_eq!(calendar.versions(KIT).await.len(), 4, "owners have lost days to object");
     calendar.run_after(1).await;

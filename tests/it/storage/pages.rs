@@ -1,11 +1,9 @@
 //! A team lead follows retention and the quota on the pages, and no one sees what they may not read.
 
 use cratekeeper_domain::format_size;
-use cratekeeper_tests::{Client, Setup, Visitor, wait_for};
+use cratekeeper_tests::{Client, Setup, Visitor, small_index, wait_for};
 
 use super::calendar::{Calendar, WAITING_DAYS};
-use crate::images::small_index;
-use crate::packages::names::versions::published;
 
 const UI: &str = "npm:@acme/ui";
 const PAGE: &str = "/packages/npm:@acme/ui";
@@ -44,9 +42,7 @@ async fn assert_sent(visitor: &Visitor, path: &str, form: &[(&str, &str)], statu
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_lead_from_the_notice_to_the_deletion() {
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-    let Some(calendar) = Calendar::start(setup).await else {
-        return;
-    };
+    let calendar = Calendar::start(setup).await;
     let mut story = Story::begin(calendar).await;
     story.apply_rules().await;
     story.look_for_the_hidden_package().await;
@@ -80,8 +76,8 @@ impl Story {
             cluster.command(&Vec::from_iter(line.split(' '))).await;
         }
         for version in ["1.0.0-rc.1", "1.0.0-rc.2", "1.0.0-rc.3", "1.0.0"] {
-            published(&alice, UI, version).await;
-            published(&alice, "npm:@secret/plans", version).await;
+            alice.must_publish(UI, version).await;
+            alice.must_publish("npm:@secret/plans", version).await;
         }
         for (tag, seed) in [("git-1", 10), ("git-2", 20)] {
             alice.image("shop/api").push(tag, &small_index(seed)).await;

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use cratekeeper_tests::lab::FakeClock;
 use cratekeeper_tests::{ImageContent, NpmPackage, Scratch, Setup, figure, seed};
 use fastrand::Rng;
 use serde_json::json;
@@ -53,17 +52,17 @@ struct Company {
 }
 
 impl Company {
-    async fn start(setup: Setup, scratch: Scratch) -> Option<Company> {
-        let mut calendar = Calendar::start_in(setup, scratch).await?;
+    async fn start(setup: Setup, scratch: Scratch) -> Company {
+        let mut calendar = Calendar::start_in(setup, scratch).await;
         let cluster = &mut calendar.cluster;
         cluster.add_reader();
-        calendar.clocks.push(FakeClock::of(&mut cluster.nodes[REPLICA], &cluster.scratch)?);
+        cluster.add_clock(REPLICA, 0);
         calendar.jump(0);
         calendar.cluster.nodes[REPLICA].start_and_wait().await;
 
         let rule = |format| Rule { format, keep: 1, unused_days: 7, changed_on: calendar.today() };
         let (rules, random) = (["npm", "image"].map(rule), Rng::with_seed(seed("retention")));
-        Some(Company { calendar, random, rules, remaining: BTreeMap::new(), published: 0 })
+        Company { calendar, random, rules, remaining: BTreeMap::new(), published: 0 }
     }
 
     async fn apply_rules(&self) {
@@ -89,7 +88,7 @@ impl Company {
             let version = format!("1.0.0-rc.{}", self.published);
             let package = NpmPackage::new(name, &version)
                 .field("dependencies", json!(BTreeMap::from_iter(named)));
-            admin.publish_npm(&package).await.expect_ok("a publish");
+            admin.publish(&package).await.expect_ok("a publish");
             (version, format!("/npm{}", package.tarball_path()), needs)
         } else {
             let tag = format!("git-{}", self.published);
@@ -197,9 +196,7 @@ impl Company {
 
 /// `setup` has one node.
 pub(crate) async fn check_promise(setup: Setup, scratch: Scratch, rounds: usize) {
-    let Some(mut company) = Company::start(setup, scratch).await else {
-        return;
-    };
+    let mut company = Company::start(setup, scratch).await;
     company.apply_rules().await;
 
     let (first_day, mut incidents) = (company.calendar.today(), Vec::new());

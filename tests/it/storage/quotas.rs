@@ -5,7 +5,8 @@ use std::fs;
 use bytes::Bytes;
 use cratekeeper_tests::{
     Answer, Cargo, Client, ClientNetwork, Cluster, MavenRepository, PackageUser, WebhookReceiver,
-    Wheel, installed_plugins, wait_until,
+    Wheel, docs_archive, installed_plugins, serving_everything, small_image, small_index,
+    wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
@@ -15,12 +16,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::calendar::Calendar;
-use crate::documentation::{documentation, store};
 use crate::images::programs::{PROGRAMS, failed};
-use crate::images::{small_image, small_index};
-use crate::packages::names::publisher;
-use crate::packages::names::versions::{publish, published};
-use crate::packages::serving_everything;
 
 const NAMESPACES: [&str; 8] = [
     "anvil*",
@@ -48,15 +44,15 @@ async fn run(cluster: &Cluster, line: &str) -> String {
     cluster.command(&Vec::from_iter(line.split(' '))).await
 }
 
-async fn start() -> Option<(Calendar, WebhookReceiver)> {
+async fn start() -> (Calendar, WebhookReceiver) {
     let receiver = WebhookReceiver::start().await;
     let setup = serving_everything().set("webhook.ci", receiver.settings());
-    Some((Calendar::start(setup).await?, receiver))
+    (Calendar::start(setup).await, receiver)
 }
 
 /// Returns a member of the team `web`, which has a namespace in each format.
 async fn member(cluster: &Cluster) -> Client {
-    let alice = publisher(&cluster.admin(), "alice").await;
+    let alice = cluster.admin().publisher_of_everything("alice").await;
     run(cluster, "team create web").await;
     run(cluster, "team add web alice").await;
     for pattern in NAMESPACES {
@@ -78,16 +74,14 @@ async fn usage(cluster: &Cluster) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn quotas_name_the_way_out() {
-    let Some((mut calendar, receiver)) = start().await else {
-        return;
-    };
+    let (mut calendar, receiver) = start().await;
     let cluster = &calendar.cluster;
     let programs = ["npm", "twine", "uv", "mvn", "gem"];
     let Some(network) = ClientNetwork::new(&cluster.scratch, "quotas", &programs).await else {
         return;
     };
     let alice = member(cluster).await;
-    published(&alice, "npm:@acme/first", "1.0.0").await;
+    alice.must_publish("npm:@acme/first", "1.0.0").await;
     run(cluster, "team quota web 10B").await;
     wait_until("a warning", async || warnings(&receiver) == ["full"]).await;
     calendar.advance_and_share(Duration::minutes(65)).await;
@@ -189,13 +183,11 @@ async fn status_before_the_end(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_team_has_an_hour_to_finish_each_time_it_fills_its_quota() {
-    let Some((mut calendar, receiver)) = start().await else {
-        return;
-    };
+    let (mut calendar, receiver) = start().await;
     let cluster = &calendar.cluster;
     let (alice, bob) = (member(cluster).await, calendar.publisher("bob").await);
     for package in PACKAGES {
-        published(&alice, package, "1.0.0").await;
+        alice.must_publish(package, "1.0.0").await;
     }
     run(cluster, &format!("team quota web {}B", usage(cluster).await + 1)).await;
     wait_until("a warning", async || warnings(&receiver) == ["warning"]).await;
@@ -210,7 +202,7 @@ async fn a_team_has_an_hour_to_finish_each_time_it_fills_its_quota() {
     shop.push("latest.sig", &small_image(20)).await;
     calendar.advance_and_share(Duration::minutes(57)).await;
     for package in PACKAGES {
-        published(&alice, &format!("{package}3"), "1.0.0").await;
+        alice.must_publish(&format!("{package}3"), "1.0.0").await;
     }
 
     // The end of the hour does not interrupt a release.
@@ -228,27 +220,27 @@ async fn a_team_has_an_hour_to_finish_each_time_it_fills_its_quota() {
     };
     run(cluster, &format!("team quota web {}B", usage(cluster).await + 1)).await;
     wait_until("the leader sees the free byte", is_reported).await;
-    published(&alice, "maven:com.acme:parent", "2.0.0").await;
+    alice.must_publish("maven:com.acme:parent", "2.0.0").await;
     wait_until("a warning", async || warnings(&receiver) == ["warning", "full", "full"]).await;
-    published(&alice, "maven:com.acme:core", "2.0.0").await;
+    alice.must_publish("maven:com.acme:core", "2.0.0").await;
 
     calendar.advance_and_share(Duration::minutes(65)).await;
-    is_refused(&publish(&alice, "npm:@acme/kit", "2.0.0").await);
+    is_refused(&alice.publish_version("npm:@acme/kit", "2.0.0").await);
     assert_eq!(run(&calendar.cluster, "team quota web none").await.trim(), "team:web has no quota");
-    published(&alice, "npm:@acme/kit", "2.0.0").await;
+    alice.must_publish("npm:@acme/kit", "2.0.0").await;
 }
 
 /// After two hours, even a team that has just changed a package is refused.
 async fn only_repetitions_work(alice: &Client) {
     for package in PACKAGES.into_iter().filter(|it| !it.starts_with("image:")) {
-        published(alice, package, "1.0.0").await;
+        alice.must_publish(package, "1.0.0").await;
     }
     assert_eq!(put_maven(alice, "1.0.0/kit-1.0.0.txt").await.status, 201);
     assert_eq!(alice.image("web/api").push_manifest("latest", &small_image(1)).await.status, 201);
 
-    is_refused(&alice.publish_wheel(&Wheel::new("acme-kit", "1.0.0").tag("py38-none-any")).await);
+    is_refused(&alice.publish(&Wheel::new("acme-kit", "1.0.0").tag("py38-none-any")).await);
     is_refused(&put_maven(alice, "1.0.0/kit-1.0.0.csv").await);
-    is_refused(&store(alice, "anvils/1.0.0", documentation(&[])).await);
+    is_refused(&alice.store_docs("anvils/1.0.0", docs_archive(&[])).await);
 }
 
 fn warnings(receiver: &WebhookReceiver) -> Vec<Value> {
@@ -258,16 +250,16 @@ fn warnings(receiver: &WebhookReceiver) -> Vec<Value> {
 
 async fn new_uploads_fail(cluster: &Cluster, alice: &Client, bob: &Client) {
     for package in PACKAGES {
-        is_refused(&publish(alice, package, "1.1.0").await);
-        is_refused(&publish(alice, &format!("{package}2"), "1.0.0").await);
-        let to_stranger = publish(bob, package, "1.1.0").await;
+        is_refused(&alice.publish_version(package, "1.1.0").await);
+        is_refused(&alice.publish_version(&format!("{package}2"), "1.0.0").await);
+        let to_stranger = bob.publish_version(package, "1.1.0").await;
         assert!(
             to_stranger.status == 403 && !to_stranger.text().contains(WAY_OUT),
             "{package}: {}",
             to_stranger.text()
         );
     }
-    published(bob, "ballast", "1.0.0").await;
+    bob.must_publish("ballast", "1.0.0").await;
 
     let npm = r#"{"versions": {"1.1.0": {}}, "_attachments": {"kit-1.1.0.tgz": {"data": "AAAAAAAA"#;
     for (path, beginning) in [

@@ -1,16 +1,14 @@
 //! What release 0.5.0 has hidden survives an upgrade, and is seen by recalls and backups. Readers learn which rule has removed a release.
 
-use cratekeeper_tests::{Client, ImageContent, Setup, previous_release};
+use cratekeeper_tests::{
+    Client, FORMATS, ImageContent, Setup, kit_address, path_text, prerelease, previous_release,
+    sample_id, small_image, small_index,
+};
 use reqwest::Method;
 use time::{Date, Duration};
 
 use super::calendar::Calendar;
-use crate::backups::text;
-use crate::images::{assert_explained, small_image, small_index};
-use crate::packages::all_formats::{FORMATS, id};
-use crate::packages::names::versions::published;
-use crate::packages::prune::{address, prerelease};
-use crate::packages::{lose_and_restore, rebuild};
+use crate::packages::rebuild;
 use crate::previous_release::PREVIOUS_LEVEL;
 use crate::recall::withdrawal::withdraw;
 
@@ -40,7 +38,7 @@ async fn what_release_0_5_0_has_hidden_is_planned_like_marked_versions() {
     recalls_withdraw_removed_releases(&calendar).await;
     a_deprecation_includes_removed_versions(&alice).await;
     let backup = calendar.cluster.scratch.path().join("backup");
-    let created = calendar.cluster.command(&["backup", "create", "--to", text(&backup)]).await;
+    let created = calendar.cluster.command(&["backup", "create", "--to", path_text(&backup)]).await;
     assert!(created.contains(" 0 missing"), "{created}");
 
     let node = &mut calendar.cluster.nodes[0];
@@ -50,11 +48,11 @@ async fn what_release_0_5_0_has_hidden_is_planned_like_marked_versions() {
     node.start_and_wait().await;
     calendar.run_after(1).await;
     only_what_no_one_has_asked_for_is_deleted(&calendar, hidden_on).await;
-    assert_explained(&calendar.cluster).await;
+    calendar.cluster.assert_explained().await;
 
     calendar.cluster.nodes[0].stop().await;
     rebuild(&calendar.cluster.nodes[0].directory).await;
-    owners_restore_below_the_level(&mut calendar, text(&backup)).await;
+    owners_restore_below_the_level(&mut calendar, path_text(&backup)).await;
 }
 
 /// The first releases of the packages `old` have expired. Of the others, the first two are hidden, and some third ones are restored.
@@ -62,10 +60,10 @@ async fn with_data_of_the_previous_release() -> Option<(Calendar, Client)> {
     // The sweep deletes as early as it can.
     let setup =
         Setup::nodes(1).set("images.restorable_days", 0).set("node.drain_linger_seconds", 0);
-    let mut calendar = Calendar::start(setup.binary(previous_release()?)).await?;
+    let mut calendar = Calendar::start(setup.binary(previous_release()?)).await;
     let alice = calendar.publisher("alice").await;
     for number in 1..=2 {
-        published(&alice, "npm:@acme/old", &format!("2.0.0-rc.{number}")).await;
+        alice.must_publish("npm:@acme/old", &format!("2.0.0-rc.{number}")).await;
         alice.image("shop/old").push(&format!("git-{number}"), &small_image(number)).await;
     }
     calendar.apply(RULES).await;
@@ -82,8 +80,8 @@ async fn with_data_of_the_previous_release() -> Option<(Calendar, Client)> {
 async fn only_what_no_one_has_asked_for_is_deleted(calendar: &Calendar, hidden_on: Date) {
     let (cluster, admin) = (&calendar.cluster, calendar.cluster.admin());
     for format in FORMATS {
-        admin.get(&address(format, &prerelease(format, 1))).await.expect_ok(format);
-        let refusal = admin.get(&address(format, &prerelease(format, 2))).await.text();
+        admin.get(&kit_address(format, &prerelease(format, 1))).await.expect_ok(format);
+        let refusal = admin.get(&kit_address(format, &prerelease(format, 2))).await.text();
         assert!(refusal.contains("can no longer be restored"), "{format}: {refusal}");
     }
     assert_eq!(calendar.versions(NPM).await, ["1.0.0", "2.0.0-rc.1", "2.0.0-rc.3", "2.0.0-rc.4"]);
@@ -114,10 +112,10 @@ fn signature(of: &ImageContent) -> ImageContent {
 /// The rules leave only the last prerelease of each package, and the last image.
 async fn publish_all(alice: &Client) {
     for format in FORMATS {
-        published(alice, &id(format, "kit"), "1.0.0").await;
+        alice.must_publish(&sample_id(format, "kit"), "1.0.0").await;
         for number in 1..=4 {
             let version = prerelease(format, number);
-            published(alice, &id(format, "kit"), version.trim_start_matches('v')).await;
+            alice.must_publish(&sample_id(format, "kit"), version.trim_start_matches('v')).await;
         }
     }
     let image = alice.image("shop/api");
@@ -152,7 +150,7 @@ pub(super) async fn readers_learn_the_rule(alice: &Client, removed_on: Date, adv
 
     for format in FORMATS {
         let version = prerelease(format, 1);
-        let file = address(format, &version);
+        let file = kit_address(format, &version);
         let others = match format {
             "npm" => vec![format!("/npm/@acme/kit/{version}")],
             "pypi" => vec![format!("{file}.metadata")],
@@ -165,7 +163,7 @@ pub(super) async fn readers_learn_the_rule(alice: &Client, removed_on: Date, adv
             _ => vec![format!("/gems/quick/Marshal.4.8/acme_kit-{version}.gemspec.rz")],
         };
         for path in others.iter().chain([&file]) {
-            is_explained(path, &id(format, "kit"), &version).await;
+            is_explained(path, &sample_id(format, "kit"), &version).await;
         }
     }
     for reference in ["git-1", &small_index(10).digest()] {
@@ -216,7 +214,7 @@ async fn a_deprecation_includes_removed_versions(alice: &Client) {
 
 pub(super) async fn hidden_packages_reveal_nothing(calendar: &Calendar) {
     let bob = calendar.publisher("bob").await;
-    let files = FORMATS.map(|it| (id(it, "kit"), address(it, &prerelease(it, 1))));
+    let files = FORMATS.map(|it| (sample_id(it, "kit"), kit_address(it, &prerelease(it, 1))));
     let manifest = (IMAGE.to_owned(), "/v2/shop/api/manifests/git-1".to_owned());
     for (package, path) in files.into_iter().chain([manifest]) {
         calendar.cluster.command(&["limit", &package, "--to", "alice"]).await;
@@ -229,14 +227,14 @@ pub(super) async fn hidden_packages_reveal_nothing(calendar: &Calendar) {
 async fn owners_restore_below_the_level(calendar: &mut Calendar, backup: &str) {
     let cluster = &mut calendar.cluster;
     cluster.nodes[0].set("cluster.feature_level_max", PREVIOUS_LEVEL);
-    lose_and_restore(cluster, backup).await;
+    cluster.lose_and_restore(backup).await;
     cluster.nodes[0].start_and_wait().await;
 
     let admin = cluster.admin();
     for format in FORMATS {
         let version = prerelease(format, 1);
-        cluster.command(&["package", "restore", &id(format, "kit"), &version]).await;
-        admin.get(&address(format, &version)).await.expect_ok(format);
+        cluster.command(&["package", "restore", &sample_id(format, "kit"), &version]).await;
+        admin.get(&kit_address(format, &version)).await.expect_ok(format);
     }
     cluster.command(&["package", "restore", IMAGE, "git-1"]).await;
     withdrawals_are_back(calendar).await;

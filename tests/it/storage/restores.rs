@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use cratekeeper_tests::{
-    Answer, Client, ImageContent, NpmPackage, Setup, Visitor, WebhookReceiver, wait_until,
+    Answer, Client, FORMATS, ImageContent, NpmPackage, Setup, Visitor, WebhookReceiver, objects_in,
+    prerelease, sample_id, small_image, small_index, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -14,11 +15,7 @@ use super::calendar::{Calendar, WAITING_DAYS};
 use super::removed_releases::{
     IMAGE, NPM, RULES, hidden_packages_reveal_nothing, readers_learn_the_rule,
 };
-use crate::images::{assert_explained, small_image, small_index};
-use crate::packages::all_formats::{FORMATS, id};
-use crate::packages::names::versions::published;
-use crate::packages::prune::{finals, prerelease};
-use crate::packages::{objects_in, store_of};
+use crate::packages::prune::finals;
 
 const APP: &str = "npm:@acme/app";
 const LIBRARY: &str = "npm:@acme/library";
@@ -30,7 +27,7 @@ pub(super) async fn restore(client: &Client, id: &str, reference: &str) -> Answe
 }
 
 fn objects(calendar: &Calendar) -> BTreeSet<PathBuf> {
-    objects_in(&store_of(&calendar.cluster))
+    objects_in(&calendar.cluster.store())
 }
 
 fn signatures(image: &ImageContent) -> [(String, ImageContent); 2] {
@@ -40,7 +37,7 @@ fn signatures(image: &ImageContent) -> [(String, ImageContent); 2] {
 }
 
 async fn publish_version(client: &Client, format: &str, version: &str) {
-    published(client, &id(format, "kit"), version.trim_start_matches('v')).await;
+    client.must_publish(&sample_id(format, "kit"), version.trim_start_matches('v')).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -54,9 +51,7 @@ async fn a_restore_cancels_an_announced_deletion() {
         .set("registry.read_access", "authenticated")
         .set("webhook.everything", everything.settings())
         .set("webhook.team", filtered);
-    let Some(mut calendar) = Calendar::start(setup).await else {
-        return;
-    };
+    let mut calendar = Calendar::start(setup).await;
     let alice = calendar.publisher("alice").await;
     let needed = publish_all(&calendar, &alice).await;
     calendar.apply(RULES).await;
@@ -67,7 +62,7 @@ async fn a_restore_cancels_an_announced_deletion() {
     webhooks_get_the_day_and_restores(&everything, &team, day).await;
     calendar.run_after(WAITING_DAYS - 1).await;
     for format in FORMATS {
-        restore(&alice, &id(format, "kit"), &prerelease(format, 2)).await.expect_ok(format);
+        restore(&alice, &sample_id(format, "kit"), &prerelease(format, 2)).await.expect_ok(format);
     }
     assert_eq!(restore(&alice, LIBRARY, OLD).await.status, 403);
     restore(&alice, APP, OLD).await.expect_ok(APP);
@@ -93,7 +88,7 @@ async fn a_restore_cancels_an_announced_deletion() {
     assert_eq!(objects(&calendar), needed);
     alice.image("shop/api").assert_has("git-2", &small_index(20)).await;
     hidden_packages_reveal_nothing(&calendar).await;
-    assert_explained(&calendar.cluster).await;
+    calendar.cluster.assert_explained().await;
 }
 
 /// Returns the objects of everything except the first release of each format.
@@ -119,10 +114,10 @@ async fn publish_all(calendar: &Calendar, alice: &Client) -> BTreeSet<PathBuf> {
     let carol = calendar.publisher("carol").await;
     let old =
         NpmPackage::new("@acme/app", OLD).field("dependencies", json!({"@acme/library": OLD}));
-    alice.publish_npm(&old).await.expect_ok(APP);
-    published(alice, APP, "2.0.0-rc.2").await;
+    alice.publish(&old).await.expect_ok(APP);
+    alice.must_publish(APP, "2.0.0-rc.2").await;
     for version in [OLD, "2.0.0-rc.2"] {
-        published(&carol, LIBRARY, version).await;
+        carol.must_publish(LIBRARY, version).await;
     }
     &objects(calendar) - &abandoned
 }
@@ -183,9 +178,7 @@ async fn webhooks_get_the_day_and_restores(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn losing_a_tag_is_a_use_and_ends_no_keep() {
-    let Some(mut calendar) = Calendar::start(Setup::nodes(1)).await else {
-        return;
-    };
+    let mut calendar = Calendar::start(Setup::nodes(1)).await;
     let alice = calendar.publisher("alice").await;
     let image = alice.image("shop/api");
     for (number, tags) in
@@ -194,7 +187,7 @@ async fn losing_a_tag_is_a_use_and_ends_no_keep() {
         image.push(tags, &small_image(number)).await;
     }
     for version in ["1.0.0", "2.0.0-beta.1", "2.0.0-rc.0", OLD, "2.0.0-rc.2", "2.0.0-rc.3"] {
-        published(&alice, NPM, version).await;
+        alice.must_publish(NPM, version).await;
     }
     let next = "/npm/-/package/@acme%2fkit/dist-tags/next";
     alice.put_json(next, &json!("2.0.0-rc.2")).await.expect_ok(next);

@@ -1,12 +1,10 @@
 //! The daily run removes only what no one needs, whatever happens to nodes and clocks.
 
-use cratekeeper_tests::{Client, Setup, wait_until};
+use cratekeeper_tests::{Client, Setup, kit_address, prerelease, wait_until};
 use reqwest::Method;
 use serde_json::json;
 
 use super::calendar::{Calendar, WAITING_DAYS};
-use crate::packages::names::versions::published;
-use crate::packages::prune::{address, prerelease};
 
 const KIT: &str = "npm:@acme/kit";
 
@@ -26,12 +24,12 @@ fn nightly(number: u8) -> String {
 
 async fn publish_nightlies(client: &Client, count: u8) {
     for number in 1..=count {
-        published(client, KIT, &nightly(number)).await;
+        client.must_publish(KIT, &nightly(number)).await;
     }
 }
 
 async fn download(client: &Client, number: u8) {
-    let path = address("npm", &nightly(number));
+    let path = kit_address("npm", &nightly(number));
     client.get(&path).await.expect_ok(&path);
 }
 
@@ -49,9 +47,7 @@ async fn count_events(admin: &Client, kind: &str) -> usize {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_give_notice_and_spare_what_is_used_or_kept() {
-    let Some(mut calendar) = Calendar::start(Setup::nodes(1)).await else {
-        return;
-    };
+    let mut calendar = Calendar::start(Setup::nodes(1)).await;
     let alice = calendar.publisher("alice").await;
     let scanner = calendar.publisher("scanner").await;
     publish_nightlies(&alice, 6).await;
@@ -112,11 +108,7 @@ async fn a_clock_that_is_a_year_ahead_takes_nothing(calendar: &mut Calendar) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_wait_for_their_feature_level() {
-    let Some(mut calendar) =
-        Calendar::start(Setup::nodes(1).set("cluster.feature_level_max", 22)).await
-    else {
-        return;
-    };
+    let mut calendar = Calendar::start(Setup::nodes(1).set("cluster.feature_level_max", 22)).await;
     publish_nightlies(&calendar.cluster.admin(), 2).await;
     calendar.apply(&rules(1)).await;
     calendar.pass_days(20).await;
@@ -134,9 +126,7 @@ async fn rules_wait_for_their_feature_level() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_needs_the_downloads_of_all_nodes_and_the_time_of_most() {
-    let Some(mut calendar) = Calendar::start(Setup::nodes(3)).await else {
-        return;
-    };
+    let mut calendar = Calendar::start(Setup::nodes(3)).await;
     let admin = calendar.cluster.admin();
     publish_nightlies(&admin, 3).await;
     calendar.apply(&rules(1)).await;
@@ -160,7 +150,7 @@ async fn a_run_needs_the_downloads_of_all_nodes_and_the_time_of_most() {
 
     // By the clock of the leader, all versions are unused.
     let wrong = calendar.ahead + time::Duration::days(365);
-    calendar.clocks[leader].jump(wrong.whole_seconds());
+    calendar.cluster.jump_at(leader, wrong.whole_seconds());
     calendar.cluster.nodes[away].start_and_wait().await;
     calendar.wait_for_run().await;
     assert_left(&calendar.versions(KIT).await, &[1, 3]);

@@ -1,14 +1,13 @@
 //! `cratekeeper retention apply` and `show`: what they print, who may run them, and that a mistake changes nothing.
 
 use bytes::Bytes;
-use cratekeeper_tests::{Cluster, ImageContent, Outcome, Setup, avoid_midnight};
+use cratekeeper_tests::{
+    Cluster, ImageContent, Outcome, Setup, avoid_midnight, objects_in, small_image,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::calendar::Calendar;
-use crate::images::small_image;
-use crate::packages::names::versions::published;
-use crate::packages::objects::{objects_in, store_of};
 
 const PATH: &str = "/api/v1/retention";
 const RULES: &str = r#"ignore_downloads_by = ["scanner"]
@@ -49,7 +48,7 @@ fn assert_has(text: &str, pieces: &[&str]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_can_be_applied_shown_and_ended() {
     let cluster = start().await;
-    published(&cluster.admin(), "npm:@acme/ui", "1.0.0").await;
+    cluster.admin().must_publish("npm:@acme/ui", "1.0.0").await;
     let show = async || cluster.command(&["retention", "show"]).await;
     assert_has(&show().await, &["rule = []\n# No one has applied rules"]);
 
@@ -130,7 +129,7 @@ async fn a_dry_run_shows_what_goes_and_why_the_rest_stays() {
     let cluster = start().await;
     let admin = cluster.admin();
     for version in ["1.0.0", "2.0.0-a", "2.0.0-b", "2.0.0-c"] {
-        published(&admin, "npm:@acme/ui", version).await;
+        admin.must_publish("npm:@acme/ui", version).await;
     }
     let layer = |byte| Bytes::from(vec![byte; LAYER_BYTES as usize]);
     let image = admin.image("shop/api");
@@ -203,7 +202,7 @@ async fn rules_hold_releases_and_the_newest_builds_but_no_scanned_images() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unavailable_configuration_stops_only_the_removals_of_its_image() {
-    let Some(mut calendar) = Calendar::start(Setup::nodes(1)).await else { return };
+    let mut calendar = Calendar::start(Setup::nodes(1)).await;
     let admin = calendar.cluster.admin();
     for name in ["failing", "moved"] {
         for (tag, day) in [("git-0", "09"), ("git-3", "02"), ("git-f", "unknown")] {
@@ -211,7 +210,7 @@ async fn an_unavailable_configuration_stops_only_the_removals_of_its_image() {
             admin.image(name).push(tag, &ImageContent::with(vec![text.to_string().into()])).await;
         }
     }
-    let store = store_of(&calendar.cluster);
+    let store = calendar.cluster.store();
     for path in objects_in(&store).iter().map(|it| store.join("images").join(it)) {
         if std::fs::read_to_string(&path).unwrap().contains("failing") {
             // Not even root can read a link to itself.
@@ -242,8 +241,8 @@ async fn prune_leaves_what_an_owner_keeps() {
     let cluster = start().await;
     let image = cluster.admin().image("shop/api");
     image.push("git-1", &small_image(1)).await;
-    published(&cluster.admin(), "npm:@acme/ui", "2.0.0-a").await;
-    published(&cluster.admin(), "npm:@acme/ui", "1.0.0").await;
+    cluster.admin().must_publish("npm:@acme/ui", "2.0.0-a").await;
+    cluster.admin().must_publish("npm:@acme/ui", "1.0.0").await;
 
     for (id, release) in [("image:shop/api", "git-1"), ("npm:@acme/ui", "2.0.0-a")] {
         cluster.command(&["package", "keep", id, release, "--reason", "a demo"]).await;

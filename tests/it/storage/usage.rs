@@ -4,21 +4,15 @@ use std::path::Path;
 
 use cratekeeper_api::{NO_TEAM, Usage, UsageLine};
 use cratekeeper_tests::{
-    Client, Cluster, NpmPackage, NpmUpstream, Package, Upstream, digest_of, older_release,
-    previous_release, wait_for, wait_until,
+    Client, Cluster, FORMATS, MANAGED_FORMATS, NpmPackage, NpmUpstream, Package, Upstream,
+    digest_of, docs_archive, mirrored_crate_path, mirroring_crates, older_release,
+    previous_release, sample_id, serving_everything, serving_older_formats, small_image,
+    small_index, wait_for, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use super::calendar::{Calendar, WAITING_DAYS};
-use crate::documentation::{documentation, store};
-use crate::images::{small_image, small_index};
-use crate::mirror::{mirroring, tarball_path};
-use crate::packages::all_formats::{FORMATS, MANAGED_FORMATS, id};
-use crate::packages::names::versions::published;
-use crate::packages::{serving_everything, serving_older_formats};
-use crate::public::use_version;
-use crate::rebuild::verified;
 
 const UI: &str = "npm:@acme/ui";
 const RULES: &str = r#"rule = [
@@ -45,7 +39,7 @@ fn names(lines: &[UsageLine]) -> Vec<&str> {
 
 /// Returns the size of all objects, and of all files under their checksums.
 fn stored_bytes(cluster: &Cluster) -> u64 {
-    let store = std::fs::read_dir(cluster.scratch.path().join("tarballs")).expect("the store");
+    let store = std::fs::read_dir(cluster.store()).expect("the store");
     let folders = store.flatten().filter(|entry| {
         let name = entry.file_name();
         name == "images" || name.len() == 2
@@ -72,11 +66,11 @@ async fn equals_the_store(cluster: &Cluster, when: &str) -> (u64, u64) {
 async fn publish_everything(admin: &Client, formats: &[&str]) {
     for (version, seed) in [("1.0.0", 10), ("1.1.0", 20)] {
         for format in formats {
-            published(admin, &id(format, "kit"), version).await;
+            admin.must_publish(&sample_id(format, "kit"), version).await;
         }
-        published(admin, "anvils", version).await;
-        let archive = documentation(&[("anvils/news.html", version)]);
-        let stored = store(admin, &format!("anvils/{version}"), archive).await;
+        admin.must_publish("anvils", version).await;
+        let archive = docs_archive(&[("anvils/news.html", version)]);
+        let stored = admin.store_docs(&format!("anvils/{version}"), archive).await;
         stored.expect_ok("documentation");
         admin.image("api").push(version, &small_index(seed)).await;
     }
@@ -99,17 +93,16 @@ async fn sweep(calendar: &mut Calendar) {
 #[tokio::test(flavor = "multi_thread")]
 async fn usage_equals_the_store() {
     let (crates, npm) = (Upstream::start().await, NpmUpstream::start().await);
-    let setup =
-        mirroring(1, &crates).set("upstream.npm", npm.settings()).set("images.restorable_days", 0);
-    let Some(mut calendar) = Calendar::start(setup).await else {
-        return;
-    };
+    let setup = mirroring_crates(1, &crates)
+        .set("upstream.npm", npm.settings())
+        .set("images.restorable_days", 0);
+    let mut calendar = Calendar::start(setup).await;
     let admin = calendar.cluster.admin();
 
     let left_pad = NpmPackage::new("left-pad", "1.0.0");
     let mirrored = [npm.add(&left_pad), crates.add(&Package::new("cogs", "1.0.0"))];
-    use_version(&calendar.cluster, &left_pad).await;
-    let cogs = admin.get(&tarball_path("cogs", "1.0.0")).await;
+    calendar.cluster.use_version(&left_pad).await;
+    let cogs = admin.get(&mirrored_crate_path("cogs", "1.0.0")).await;
     cogs.expect_ok("a mirrored crate");
     let mirrored_bytes: u64 = mirrored.iter().map(|it| it.len() as u64).sum();
     let is_counted = async || usage(&admin, "").await.total.bytes == mirrored_bytes;
@@ -146,7 +139,7 @@ async fn usage_equals_the_store() {
 
     let before = usage(&admin, "").await.total.bytes;
     calendar.jump(40);
-    published(&admin, UI, "2.0.0").await;
+    admin.must_publish(UI, "2.0.0").await;
     let last = usage(&admin, "").await;
     let series: Vec<u64> = last.days.iter().map(|day| day.bytes).collect();
     assert_eq!(last.total.growth_bytes as u64, last.total.bytes - before);
@@ -157,7 +150,7 @@ async fn usage_equals_the_store() {
 async fn mark_and_delete(calendar: &mut Calendar) {
     let admin = calendar.cluster.admin();
     for number in 1..=2 {
-        published(&admin, UI, &format!("1.0.0-rc.{number}")).await;
+        admin.must_publish(UI, &format!("1.0.0-rc.{number}")).await;
         let (tag, content) = (format!("git-{number}"), small_image(30 + number));
         admin.image("shop").push(&tag, &content).await;
     }
@@ -217,11 +210,11 @@ async fn usage_catches_up_after_an_upgrade_from_0_4_0() {
     assert_eq!(equals_the_store(&cluster, "after an upgrade").await, (before, 0));
     let total = usage(&admin, "").await.total;
     assert_eq!((total.bytes, total.freed_bytes), (before, Some(0)));
-    published(&admin, UI, "1.0.0").await;
+    admin.must_publish(UI, "1.0.0").await;
     equals_the_store(&cluster, "after a later publish").await;
 
     cluster.nodes[0].stop().await;
-    verified(&cluster.nodes[0], "after the rows have caught up").await;
+    cluster.nodes[0].verify_derived_data("after the rows have caught up").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -235,7 +228,7 @@ async fn packages_count_for_their_teams_and_only_for_those_who_may_read_them() {
     run("team add web alice").await;
     run("namespace claim web-* --team web").await;
     for (client, name) in [(&alice, "web-ui"), (&alice, "secret"), (&bob, "ballast")] {
-        published(client, name, "1.0.0").await;
+        client.must_publish(name, "1.0.0").await;
     }
     for (client, name) in [(&alice, "secret"), (&bob, "ballast")] {
         let owners = json!({"users": ["team:web"]}).to_string().into();

@@ -1,16 +1,13 @@
 //! Which requests count as a use of a release, and which steps of an operator leave the uses known.
 
-use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Client, Setup, wait_for, wait_until};
+use cratekeeper_tests::{
+    Client, Setup, kit_address, prerelease, sample_id, serving_all_formats, small_image, wait_for,
+    wait_until,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::calendar::Calendar;
-use crate::images::small_image;
-use crate::packages::all_formats::{id, serving_all_formats};
-use crate::packages::names::publisher;
-use crate::packages::names::versions::published;
-use crate::packages::prune::{address, prerelease};
 
 const KIT: &str = "npm:@acme/kit";
 
@@ -33,7 +30,7 @@ async fn used(client: &Client, id: &str) -> Vec<String> {
 async fn descriptions_and_audits_are_uses_unless_the_account_is_ignored() {
     let cluster = serving_all_formats(1).start().await;
     let admin = cluster.admin();
-    let scanner = publisher(&admin, "scanner").await;
+    let scanner = admin.publisher_of_everything("scanner").await;
     let rules = json!({"ignore_downloads_by": ["scanner"], "rule": []});
     admin.put_json("/api/v1/retention", &rules).await.expect_ok("the rules");
 
@@ -43,28 +40,28 @@ async fn descriptions_and_audits_are_uses_unless_the_account_is_ignored() {
         ("gem", "/gems/quick/Marshal.4.8/acme_kit-VERSION.gemspec.rz", "1.0.0"),
         ("file", "/files/acme/kit/VERSION/SHA256SUMS", "1.0.0"),
     ] {
-        let kit = id(format, "kit");
+        let kit = sample_id(format, "kit");
         for (client, version) in [(&admin, "1.0.0"), (&scanner, "1.1.0")] {
-            published(&admin, &kit, version).await;
+            admin.must_publish(&kit, version).await;
             let path = pattern.replace("VERSION", version);
             client.get(&path).await.expect_ok(&path);
         }
         assert_eq!(used(&admin, &kit).await, [expected], "{kit}");
     }
 
-    let (module, commit) = (id("go", "kit"), prerelease("go", 1));
-    published(&admin, &module, &commit[1..]).await;
+    let (module, commit) = (sample_id("go", "kit"), prerelease("go", 1));
+    admin.must_publish(&module, &commit[1..]).await;
     admin.get("/go/example.com/acme/kit/@v/abcdef123451.info").await.expect_ok("a commit");
     assert_eq!(used(&admin, &module).await, ["v1.0.0", &commit]);
 
-    published(&admin, "anvils", "1.0.0").await;
+    admin.must_publish("anvils", "1.0.0").await;
     for (client, locked, listed) in [(&admin, "2.0.0", "2.1.0"), (&scanner, "3.0.0", "3.1.0")] {
-        published(&admin, KIT, locked).await;
+        admin.must_publish(KIT, locked).await;
         let audit = json!({"@acme/kit": [locked, "9.9.9"]});
         let answer = client.post("/npm/-/npm/v1/security/advisories/bulk", &audit).await;
         assert_eq!(answer.status, 403, "there are no advisories");
 
-        published(&admin, KIT, listed).await;
+        admin.must_publish(KIT, listed).await;
         let component = json!({"name": "kit", "purl": format!("pkg:npm/%40acme/kit@{listed}")});
         let krate = json!({"name": "anvils", "purl": "pkg:cargo/anvils@1.0.0"});
         let list = json!({"bomFormat": "CycloneDX", "specVersion": "1.5", "components": [component, krate]});
@@ -76,9 +73,7 @@ async fn descriptions_and_audits_are_uses_unless_the_account_is_ignored() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pushes_displace_no_image_that_pods_run() {
-    let Some(mut calendar) = Calendar::start(Setup::nodes(1)).await else {
-        return;
-    };
+    let mut calendar = Calendar::start(Setup::nodes(1)).await;
     let image = calendar.cluster.admin().image("shop/api");
     for number in 0..5 {
         image.push(&format!("git-{number}"), &small_image(number)).await;
@@ -111,19 +106,16 @@ async fn pushes_displace_no_image_that_pods_run() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_a_replica_that_has_stopped_cleanly_is_not_waited_for() {
-    let Some(mut calendar) = with_nightlies(7).await else {
-        return;
-    };
+    let mut calendar = with_nightlies(7).await;
     let (admin, cluster) = (calendar.cluster.admin(), &mut calendar.cluster);
     cluster.add_reader();
-    let clock = FakeClock::of(&mut cluster.nodes[1], &cluster.scratch);
-    calendar.clocks.extend(clock.inspect(|it| it.jump(calendar.ahead.whole_seconds())));
+    cluster.add_clock(1, calendar.ahead.whole_seconds());
     cluster.nodes[1].start();
     cluster.wait_members(1, 1).await;
     calendar.run_after(8).await;
 
     let [first, last] = [1, 3].map(|number| prerelease("npm", number));
-    calendar.cluster.admin_at(1).get(&address("npm", &first)).await.expect_ok(&first);
+    calendar.cluster.admin_at(1).get(&kit_address("npm", &first)).await.expect_ok(&first);
     calendar.cluster.nodes[1].stop().await;
     calendar.run_after(8).await;
     assert_eq!(calendar.versions(KIT).await, [first, last]);
@@ -141,9 +133,7 @@ async fn only_a_replica_that_has_stopped_cleanly_is_not_waited_for() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn harmless_steps_restart_no_rule() {
-    let Some(mut calendar) = with_nightlies(30).await else {
-        return;
-    };
+    let mut calendar = with_nightlies(30).await;
     calendar.publisher("scanner").await;
     calendar.pass_days(10).await;
     for text in [&rules("scanner", 30), "rule = []", &rules("scanner", 30)] {
@@ -172,11 +162,11 @@ fn rules(ignored: &str, days: u32) -> String {
 }
 
 /// Returns a registry with three versions, whose rules ignore a login that does not exist.
-async fn with_nightlies(unused_days: u32) -> Option<Calendar> {
-    let calendar = Calendar::start(Setup::nodes(1)).await?;
+async fn with_nightlies(unused_days: u32) -> Calendar {
+    let calendar = Calendar::start(Setup::nodes(1)).await;
     for number in 1..=3 {
-        published(&calendar.cluster.admin(), KIT, &prerelease("npm", number)).await;
+        calendar.cluster.admin().must_publish(KIT, &prerelease("npm", number)).await;
     }
     calendar.apply(&rules("misspelled", unused_days)).await;
-    Some(calendar)
+    calendar
 }

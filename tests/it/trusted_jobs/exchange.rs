@@ -1,13 +1,15 @@
 //! GitHub's identity tokens expire within minutes, so the official action `rust-lang/crates-io-auth-action` exchanges them. These are the
 //! calls of its version 1.
 
-use cratekeeper_tests::{Answer, Client, Cluster, IdentityProvider, NO_TOKEN, Package, Setup};
+use cratekeeper_tests::{
+    Answer, Client, Cluster, IdentityProvider, NO_TOKEN, Package, Setup, github_job, gitlab_job,
+};
 use reqwest::Method;
 use serde_json::json;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::{accepting, github_job, gitlab_job, trust};
+use super::accepting;
 
 const TOKENS: &str = "/api/v1/trusted_publishing/tokens";
 const AGENT: (&str, &str) = ("user-agent", "crates-io-auth-action/1.0.0");
@@ -141,7 +143,7 @@ async fn the_next_owner_of_a_name_cannot_read() {
     let admin = cluster.admin();
     let builds = json!({"login": "builds", "issuer": "github", "scopes": ["read"],
         "claims": {"repository": "acme/*"}});
-    trust(&admin, builds).await;
+    admin.trust(builds).await;
     let anonymous = admin.with_token(NO_TOKEN);
     let mut job = github_job("acme/anvils");
     exchanged(&anonymous, &github.job_token(&job, &cluster.public_url)).await;
@@ -159,7 +161,7 @@ async fn an_expired_token_of_gitlab_never_works_again() {
     let admin = cluster.admin();
     let builds = json!({"login": "builds", "issuer": "gitlab", "scopes": ["read"],
         "claims": {"project_path": "acme/*"}});
-    trust(&admin, builds).await;
+    admin.trust(builds).await;
     let mut job = gitlab_job(&gitlab, "acme/anvils");
     let running = gitlab.job_token(&job, &cluster.public_url);
     let token = exchanged(&admin.with_token(NO_TOKEN), &running).await;
@@ -182,7 +184,7 @@ async fn a_revoked_token_works_with_no_other_signature() {
     let admin = cluster.admin();
     let release =
         json!({"login": "release", "issuer": "github", "claims": {"repository": "acme/anvils"}});
-    trust(&admin, release).await;
+    admin.trust(release).await;
     let mut job = github_job("acme/anvils");
     let now_s = OffsetDateTime::now_utc().unix_timestamp();
     for (claim, value) in [("iat", now_s), ("nbf", now_s), ("exp", now_s + 300)] {

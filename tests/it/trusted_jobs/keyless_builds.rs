@@ -1,9 +1,9 @@
 //! Jobs that only build read with their identity tokens. Thousands of builds a day must not fill the history.
 
-use cratekeeper_tests::{Cargo, IdentityProvider, Package, figure};
+use cratekeeper_tests::{Cargo, IdentityProvider, Package, figure, gitlab_job};
 use serde_json::json;
 
-use super::{accepting, gitlab_job, trust};
+use super::accepting;
 
 const CRATES: usize = 20;
 const READS: usize = 1_000;
@@ -21,7 +21,7 @@ async fn keyless_builds_write_no_events() {
     }
     let builds = json!({"login": "builds", "issuer": "gitlab", "scopes": ["read"],
         "claims": {"namespace_path": "acme"}});
-    trust(&admin, builds).await;
+    admin.trust(builds).await;
     let token = gitlab.job_token(gitlab_job(&gitlab, "acme/anvils"), &cluster.public_url);
     let before = admin.sequence().await;
 

@@ -1,10 +1,10 @@
 //! Owners set up pipelines for their crates themselves. Neither they nor the jobs get more rights than before.
 
 use cratekeeper_domain::Login;
-use cratekeeper_tests::{Answer, Client, IdentityProvider, Package};
+use cratekeeper_tests::{Answer, Client, IdentityProvider, Package, gitlab_job};
 use serde_json::{Value, json};
 
-use super::{accepting, assert_refused, gitlab_job, trust};
+use super::{accepting, assert_refused};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn owners_gain_no_rights_from_pipelines() {
@@ -30,7 +30,7 @@ async fn owners_gain_no_rights_from_pipelines() {
         changed
     };
     assert_limits(&alice, &narrow, &pipeline).await;
-    let first = trust(&alice, pipeline.clone()).await;
+    let first = alice.trust(pipeline.clone()).await;
     let owners = alice.get("/api/v1/crates/anvils/owners").await.json();
     let shown = |owner: &Value| owner["login"] == login && owner["name"] == "pipeline";
     assert!(owners["users"].as_array().is_some_and(|it| it.iter().any(shown)), "{owners}");
@@ -61,7 +61,7 @@ async fn owners_gain_no_rights_from_pipelines() {
 
     // Another crate from the same repository. If it were another trusted pipeline, jobs would match both.
     let next = with("crates", json!(["hammers"]));
-    assert_eq!(trust(&alice, next).await, first);
+    assert_eq!(alice.trust(next).await, first);
     a_new_scope_must_name_all_packages(&alice, with("crates", json!(["hammers"]))).await;
     publish("hammers").await.expect_ok("the next crate");
     let again = job.publish(&Package::new("anvils", "1.2.0")).await;
@@ -80,7 +80,7 @@ async fn owners_gain_no_rights_from_pipelines() {
     removed.expect_ok("the removal of a pipeline");
     let refused = job.publish(&Package::new("anvils", "1.3.0")).await;
     assert_refused(&refused, 401, "no trusted pipeline matches this job");
-    trust(&alice, pipeline.clone()).await;
+    alice.trust(pipeline.clone()).await;
     let again = job.publish(&Package::new("anvils", "1.3.0")).await;
     again.expect_ok("a publish by the new pipeline");
 }
@@ -104,7 +104,7 @@ async fn pipelines_keep_the_login_from_an_older_release() {
             "claims": {"project_path": "acme/anvils.rs"}})
     };
     let older = "gitlab.acme.anvils.rs";
-    let first = trust(&admin, pipeline(older, "anvils")).await;
+    let first = admin.trust(pipeline(older, "anvils")).await;
     let claims = [("project_path".to_owned(), "acme/anvils.rs".to_owned())];
     let usual = Login::of_jobs("gitlab", &claims.into()).expect("a login");
     assert_ne!(usual.as_str(), older);
@@ -123,7 +123,7 @@ async fn pipelines_keep_the_login_from_an_older_release() {
 async fn owners_share_repositories(alice: &Client, bob: &Client, pipeline: &Value, first: &str) {
     let mut bobs = pipeline.clone();
     bobs["crates"] = json!(["tongs"]);
-    assert_eq!(trust(bob, bobs).await, first);
+    assert_eq!(bob.trust(bobs).await, first);
     // A repository in which each owner has a pipeline.
     for (owner, name, branch) in [(alice, "anvils", "a"), (bob, "tongs", "b")] {
         let own = json!({"login": "gitlab.acme.tools", "issuer": "gitlab", "crates": [name],

@@ -1,9 +1,9 @@
 //! Several trusted pipelines can match a job. The one with the most claims applies.
 
-use cratekeeper_tests::{IdentityProvider, Package};
+use cratekeeper_tests::{IdentityProvider, Package, gitlab_job};
 use serde_json::{Value, json};
 
-use super::{accepting, assert_refused, gitlab_job, publish_anvils, trust};
+use super::{accepting, assert_refused, publish_anvils};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_most_specific_pipeline_decides() {
@@ -17,7 +17,7 @@ async fn the_most_specific_pipeline_decides() {
         let claims: Value = claims.iter().copied().collect();
         let new = json!({"login": login, "issuer": "gitlab", "claims": claims, "scopes": [scope],
             "crates": ["anvils"]});
-        trust(&admin, new).await
+        admin.trust(new).await
     };
     let release = gitlab_job(&gitlab, "acme/anvils");
     let mut test = release.clone();

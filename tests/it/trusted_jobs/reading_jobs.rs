@@ -1,9 +1,9 @@
 //! Many more people can change a test job than a release. So a job that may only read must be harmless, even if it acts as a person.
 
-use cratekeeper_tests::{IdentityProvider, Package};
+use cratekeeper_tests::{IdentityProvider, Package, gitlab_job};
 use serde_json::json;
 
-use super::{accepting, gitlab_job, trust};
+use super::accepting;
 use crate::access_matrix::requests_with_a_token;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -17,7 +17,7 @@ async fn a_job_that_may_only_read_changes_nothing() {
     published.expect_ok("her crate");
     let tests = json!({"login": "alice", "issuer": "gitlab", "scopes": ["read"], "crates": ["alices"],
         "claims": {"project_path": "acme/alices"}});
-    trust(&alice, tests).await;
+    alice.trust(tests).await;
     let laptop = json!({"name": "laptop", "scopes": ["read"]});
     let (id, _) = admin.create_token("alice", &laptop).await;
 
@@ -65,7 +65,7 @@ async fn a_pipeline_can_read_only_its_packages() {
         let own = job.get("/index/an/vi/anvils").await;
         (own.status, job.get("/index/se/cr/secrets").await.status)
     };
-    let id = trust(&admin, pipeline("read")).await;
+    let id = admin.trust(pipeline("read")).await;
     assert_eq!(statuses().await, (200, 200));
 
     // The jobs would keep the scope `read`.
@@ -75,7 +75,7 @@ async fn a_pipeline_can_read_only_its_packages() {
     assert!(refused.detail().contains(&id), "{}", refused.text());
     let removed = admin.delete(&format!("/api/v1/trusts/{id}")).await;
     removed.expect_ok("the removal of the pipeline");
-    trust(&admin, limited).await;
+    admin.trust(limited).await;
     assert_eq!(statuses().await, (200, 404));
     // They can be names of other packages.
     assert_eq!(job.get("/api/v1/namespaces").await.status, 403);

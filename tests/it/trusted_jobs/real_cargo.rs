@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Cargo, Cluster, IdentityProvider, NO_TOKEN, Package};
+use cratekeeper_tests::{Cargo, Cluster, IdentityProvider, NO_TOKEN, Package, gitlab_job};
 use serde_json::{Value, json};
 
-use super::{accepting, gitlab_job};
+use super::accepting;
 
 const JENKINS_JOB: &str = "https://jenkins.example.com/job/release/";
 

@@ -1,9 +1,9 @@
 //! Jobs that look like the trusted one, but run the code of others.
 
-use cratekeeper_tests::{IdentityProvider, Package};
+use cratekeeper_tests::{IdentityProvider, Package, github_job};
 use serde_json::json;
 
-use super::{accepting, assert_refused, github_job, publish_anvils, trust};
+use super::{accepting, assert_refused, publish_anvils};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn untrusted_code_cannot_publish() {
@@ -19,7 +19,7 @@ async fn untrusted_code_cannot_publish() {
     let claims = json!({"repository": "acme/anvils", "workflow_ref": workflow});
     let release = json!({"login": "github.acme.anvils", "issuer": "github", "claims": claims,
         "crates": ["anvils"]});
-    trust(&admin, release).await;
+    admin.trust(release).await;
     let job = github_job("acme/anvils");
     let published = publish_anvils(&cluster, &github, &job, "1.1.0").await;
     published.expect_ok("the trusted workflow");

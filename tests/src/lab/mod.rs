@@ -16,7 +16,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 pub use calls::{Inject, failing_log_writes, sabotaged, slow_syncs};
-pub use clock::FakeClock;
+pub(crate) use clock::FakeClock;
+pub use clock::{DAY, HOUR, MINUTE};
 pub use coverage::Coverage;
 pub use cut::Cut;
 pub use disk::{DiskFreeze, SmallDisk};

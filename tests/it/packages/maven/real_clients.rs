@@ -5,12 +5,11 @@ use std::fs;
 
 use cratekeeper_tests::{
     Client, ClientNetwork, Cluster, MavenRepository, PackageUser, Scratch, installed_plugins,
-    pages, workspace,
+    pages, serving_maven, workspace,
 };
 use toml::Table;
 
-use super::{serving_maven, versions};
-use crate::images::token_for;
+use super::versions;
 
 /// Contains current plugins. Those that Maven 3.8 chooses do not build the same files again.
 const POM: &str = include_str!("pom.xml");
@@ -70,7 +69,7 @@ impl Registry {
         cluster.admin().publisher("alice").await;
         Some(Registry {
             network: network.with(&cluster.public_url),
-            alice: token_for(&cluster.admin(), "alice", &["maven:*"]).await,
+            alice: cluster.admin().token_for("alice", &["maven:*"]).await,
             cluster,
             public,
             _files: files,

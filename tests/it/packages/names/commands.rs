@@ -1,18 +1,17 @@
 //! What administrators see when they claim names, and when they make mistakes.
 
-use cratekeeper_tests::Visitor;
+use cratekeeper_tests::{Visitor, serving_all_formats};
 
-use super::versions::{published, refused};
-use super::{owners, publisher, team_of_alice};
-use crate::packages::all_formats::serving_all_formats;
+use super::versions::refused;
+use super::{owners, team_of_alice};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dry_run_refuses_what_the_claim_would_refuse() {
     let cluster = serving_all_formats(1).start().await;
     let admin = cluster.admin();
-    let alice = publisher(&admin, "alice").await;
+    let alice = admin.publisher_of_everything("alice").await;
     team_of_alice(&cluster, "shop").await;
-    published(&alice, "pypi:acme-kit", "1.0.0").await;
+    alice.must_publish("pypi:acme-kit", "1.0.0").await;
     let sequence = admin.sequence().await;
     let dry_run = ["namespace", "claim", "--dry-run"];
     for (arguments, reason) in [
@@ -38,7 +37,7 @@ async fn a_dry_run_refuses_what_the_claim_would_refuse() {
 #[tokio::test(flavor = "multi_thread")]
 async fn private_names_are_namespaces_that_only_the_policy_releases() {
     let cluster = serving_all_formats(1).start().await;
-    let alice = publisher(&cluster.admin(), "alice").await;
+    let alice = cluster.admin().publisher_of_everything("alice").await;
     refused(&alice, "gem:shop_cart", 403, "names that begin with `acme`").await;
     let shown = cluster.command(&["policy", "show"]).await;
     let policy = shown.replace("private_names = []", r#"private_names = ["gem:shop_*"]"#);
@@ -46,7 +45,7 @@ async fn private_names_are_namespaces_that_only_the_policy_releases() {
     std::fs::write(&file, policy).expect("the test's directory is writable");
     let path = file.to_str().expect("a test's path is UTF-8");
     cluster.command(&["policy", "apply", path]).await;
-    published(&alice, "gem:shop_cart", "1.0.0").await;
+    alice.must_publish("gem:shop_cart", "1.0.0").await;
 
     let listed = cluster.command(&["namespace", "list"]).await;
     let is_private = |line: &str| line.starts_with("gem:shop_*") && line.ends_with("policy apply");
@@ -65,7 +64,7 @@ async fn private_names_are_namespaces_that_only_the_policy_releases() {
 async fn a_scope_that_is_ours_only_because_of_a_package_is_a_problem() {
     let cluster = serving_all_formats(1).start().await;
     let admin = cluster.admin();
-    let bob = publisher(&admin, "bob").await;
+    let bob = admin.publisher_of_everything("bob").await;
     let visitor = Visitor::new(&cluster.public_url).with_token(admin.token());
     let is_listed = async || {
         let page = visitor.get("/admin/problems").await;
@@ -74,10 +73,10 @@ async fn a_scope_that_is_ours_only_because_of_a_package_is_a_problem() {
         assert!(!text.contains("namespace require"), "{text}");
         text.contains("<code>npm:@types</code>")
     };
-    published(&bob, "npm:@acme/ui", "1.0.0").await;
+    bob.must_publish("npm:@acme/ui", "1.0.0").await;
     for id in ["npm:@types/ours", "npm:acme-ui"] {
         refused(&bob, id, 403, "only administrators can create it").await;
-        published(&admin, id, "1.0.0").await;
+        admin.must_publish(id, "1.0.0").await;
     }
     assert!(is_listed().await);
 
@@ -90,5 +89,5 @@ async fn a_scope_that_is_ours_only_because_of_a_package_is_a_problem() {
     cluster.command(&give_back).await;
     assert!(!is_listed().await);
     refused(&bob, "npm:@types/node", 403, "belongs to a public registry").await;
-    published(&admin, "npm:@types/ours", "1.1.0").await;
+    admin.must_publish("npm:@types/ours", "1.1.0").await;
 }

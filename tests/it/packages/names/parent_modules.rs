@@ -1,11 +1,10 @@
 //! The owners of a Go module get the paths below it, so no one can put a module above those of others.
 
-use cratekeeper_tests::{Client, Cluster, zip};
+use cratekeeper_tests::{Client, Cluster, serving_all_formats, zip};
 
-use super::versions::{publish, published, refused};
-use super::{assert_explained, claim, owners, publisher};
+use super::versions::refused;
+use super::{claim, owners};
 use crate::imported_versions::Old;
-use crate::packages::all_formats::{limit, serving_all_formats};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_one_takes_the_path_above_foreign_modules() {
@@ -16,15 +15,15 @@ async fn no_one_takes_the_path_above_foreign_modules() {
 
 pub(crate) async fn paths_above_foreign_modules_stay_shared(cluster: &Cluster) {
     let admin = cluster.admin();
-    let alice = publisher(&admin, "alice").await;
-    let bob = publisher(&admin, "bob").await;
-    published(&alice, "go:example.com/acme/pay/ledger", "1.0.0").await;
-    published(&bob, "go:example.com/acme/pay/api", "1.0.0").await;
+    let alice = admin.publisher_of_everything("alice").await;
+    let bob = admin.publisher_of_everything("bob").await;
+    alice.must_publish("go:example.com/acme/pay/ledger", "1.0.0").await;
+    bob.must_publish("go:example.com/acme/pay/api", "1.0.0").await;
 
     for (path, version) in
         [("acme", "1.0.0"), ("acme/pay", "1.0.0"), ("acme/Pay", "1.0.0"), ("acme/v2", "2.0.0")]
     {
-        let answer = publish(&bob, &format!("go:example.com/{path}"), version).await;
+        let answer = bob.publish_version(&format!("go:example.com/{path}"), version).await;
         let text = answer.text();
         assert!(
             answer.status == 403 && text.contains("owned by alice"),
@@ -32,21 +31,21 @@ pub(crate) async fn paths_above_foreign_modules_stay_shared(cluster: &Cluster) {
         );
     }
     for path in ["pay/cards/cli", "pay/cards", "pa"] {
-        published(&alice, &format!("go:example.com/acme/{path}"), "1.0.0").await;
+        alice.must_publish(&format!("go:example.com/acme/{path}"), "1.0.0").await;
     }
 
-    limit(&admin, "go:example.com/acme/pay*").await;
+    admin.hide("go:example.com/acme/pay*").await;
     refused(&bob, "go:example.com/acme/pay", 409, "already taken").await;
-    published(&admin, "go:example.com/acme/pay", "1.0.0").await;
+    admin.must_publish("go:example.com/acme/pay", "1.0.0").await;
 
     a_taken_path_can_be_shared_again(cluster, &alice, &bob).await;
-    assert_explained(cluster).await;
+    cluster.assert_explained().await;
 }
 
 async fn a_taken_path_can_be_shared_again(cluster: &Cluster, alice: &Client, bob: &Client) {
     let (admin, root) = (cluster.admin(), "go:example.net/corp");
     claim(&admin, root, "company").await;
-    published(bob, root, "1.0.0").await;
+    bob.must_publish(root, "1.0.0").await;
 
     let (keys, go_mod) = ("go:example.net/corp/keys", "module example.net/corp/keys\n");
     let archive = zip(&[("example.net/corp/keys@v1.0.0/go.mod", go_mod)]);
@@ -57,17 +56,17 @@ async fn a_taken_path_can_be_shared_again(cluster: &Cluster, alice: &Client, bob
     let web = "go:example.net/corp/web";
     refused(alice, web, 403, "owned by bob").await;
     cluster.command(&["package", "remove", root, "v1.0.0"]).await;
-    published(alice, web, "1.0.0").await;
+    alice.must_publish(web, "1.0.0").await;
     assert_eq!(owners(&admin, web).await, "alice");
-    let next = publish(alice, "go:example.net/corp/v2", "2.0.0").await;
+    let next = alice.publish_version("go:example.net/corp/v2", "2.0.0").await;
     assert!(next.text().contains("owned by bob"), "{}", next.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_one_of_two_conflicting_names_is_created() {
     let cluster = serving_all_formats(1).faulty().start().await;
-    let alice = publisher(&cluster.admin(), "alice").await;
-    let bob = publisher(&cluster.admin(), "bob").await;
+    let alice = cluster.admin().publisher_of_everything("alice").await;
+    let bob = cluster.admin().publisher_of_everything("bob").await;
     for (one, other) in [
         ("go:example.com/acme/pay/ledger", "go:example.com/acme/pay"),
         ("maven:com.acme:tool", "maven:com.acme:Tool"),
@@ -75,7 +74,7 @@ async fn only_one_of_two_conflicting_names_is_created() {
         // Without this delay, the second decision rarely comes before the first append.
         cluster.nodes[0].hold_up("decided=sleep(200)").await;
         let (first, second) =
-            tokio::join!(publish(&alice, one, "1.0.0"), publish(&bob, other, "1.0.0"));
+            tokio::join!(alice.publish_version(one, "1.0.0"), bob.publish_version(other, "1.0.0"));
         cluster.nodes[0].disarm().await;
         assert_ne!(first.status < 300, second.status < 300, "{one} and {other}");
     }

@@ -3,12 +3,11 @@
 use std::fs;
 
 use cratekeeper_tests::{
-    ClientNetwork, Cluster, MavenRepository, PypiFeatures, PypiUpstream, Scratch,
+    ClientNetwork, Cluster, MavenRepository, OUR_CODE, PypiFeatures, PypiUpstream, Scratch,
+    TestPackage, serving_all_formats,
 };
 
-use super::publisher;
-use super::versions::{OUR_CODE, module, pom, published, refused, wheel};
-use crate::packages::all_formats::serving_all_formats;
+use super::versions::refused;
 
 const PUBLIC_CODE: &str = "code of strangers";
 const VERSION: &str = "1.0.0";
@@ -61,8 +60,10 @@ impl Registries {
     /// Returns `None` if a client is not installed.
     async fn start() -> Option<Registries> {
         let files = Scratch::new();
-        let (path, parent) = pom("org.example:parent", VERSION, PUBLIC_CODE);
-        let archive = module("example.org/uuid@v1.0.0/", "example.org/uuid", PUBLIC_CODE);
+        let (path, parent) =
+            TestPackage::with_code("maven:org.example:parent", VERSION, PUBLIC_CODE).pom();
+        let archive = TestPackage::with_code("go:example.org/uuid", "1.0.0", PUBLIC_CODE)
+            .module("example.org/uuid@v1.0.0/");
         let public: [(&str, &[u8]); 5] = [
             (&path, parent.as_bytes()),
             ("example.org/uuid/@v/list", b"v1.0.0\n"),
@@ -77,7 +78,7 @@ impl Registries {
         }
         let maven = MavenRepository::start(&[files.path().to_owned()]).await;
         let python = PypiUpstream::start_with(PypiFeatures::NONE).await;
-        python.add(&wheel("requests", VERSION, PUBLIC_CODE));
+        python.add(&TestPackage::with_code("pypi:requests", VERSION, PUBLIC_CODE).wheel());
         let setup = serving_all_formats(1)
             .set("packages.pypi_fallback", python.simple())
             .set("packages.maven_fallback", maven.url());
@@ -129,7 +130,7 @@ async fn publishers_cannot_replace_public_packages() {
     let Some(mut registries) = Registries::start().await else {
         return;
     };
-    let bob = publisher(&registries.cluster.admin(), "bob").await;
+    let bob = registries.cluster.admin().publisher_of_everything("bob").await;
     for wanted in &WANTED {
         refused(&bob, wanted.id, 403, "only administrators can create it").await;
         registries.assert_gets(wanted, Some(PUBLIC_CODE)).await;
@@ -142,7 +143,7 @@ async fn removed_names_stay_private_until_they_are_given_back() {
         return;
     };
     for wanted in &WANTED {
-        published(&registries.cluster.admin(), wanted.id, VERSION).await;
+        registries.cluster.admin().must_publish(wanted.id, VERSION).await;
         registries.assert_gets(wanted, Some(OUR_CODE)).await;
         let removal = ["package", "remove", wanted.id, wanted.version];
         registries.cluster.command(&removal).await;

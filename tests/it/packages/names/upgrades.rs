@@ -1,15 +1,12 @@
 //! Packages, owners, tokens and pipelines that release 0.3.0 has stored, before there were namespaces.
 
 use cratekeeper_domain::NEWEST_LEVEL;
-use cratekeeper_tests::{Cluster, IdentityProvider, Visitor, older_release, wait_until};
-
-use super::versions::{publish, published, refused};
-use super::{
-    assert_explained, claim, in_each_format, owners, publisher, team_of_alice, trusted_job,
-    trusting,
+use cratekeeper_tests::{
+    Cluster, IdentityProvider, MANAGED_FORMATS, Visitor, older_release, wait_until,
 };
-use crate::packages::all_formats::MANAGED_FORMATS;
-use crate::rebuild::verified;
+
+use super::versions::refused;
+use super::{claim, in_each_format, owners, team_of_alice, trusted_job, trusting};
 
 fn in_older_formats(name: &str) -> Vec<String> {
     let mut ids = in_each_format(name);
@@ -26,7 +23,7 @@ async fn without_namespaces(gitlab: &IdentityProvider) -> Option<Cluster> {
 
 async fn upgrade(cluster: &mut Cluster) {
     cluster.nodes[0].stop().await;
-    verified(&cluster.nodes[0], "data of the previous release").await;
+    cluster.nodes[0].verify_derived_data("data of the previous release").await;
     cluster.nodes[0].use_binary(None);
     cluster.nodes[0].start_and_wait().await;
     let admin = cluster.admin();
@@ -41,8 +38,8 @@ async fn released_packages_keep_their_owners() {
         return;
     };
     let admin = cluster.admin();
-    let alice = publisher(&admin, "alice").await;
-    let bob = publisher(&admin, "bob").await;
+    let alice = admin.publisher_of_everything("alice").await;
+    let bob = admin.publisher_of_everything("bob").await;
     let mut packages = in_older_formats("kit");
     packages.extend(
         [
@@ -58,14 +55,14 @@ async fn released_packages_keep_their_owners() {
         if of_alice.contains(id) { ("alice", &alice, &bob) } else { ("bob", &bob, &alice) }
     };
     for id in &packages {
-        published(people(id).1, id, "1.0.0").await;
+        people(id).1.must_publish(id, "1.0.0").await;
     }
     upgrade(&mut cluster).await;
 
     for version in ["1.1.0", "1.2.0"] {
         for id in &packages {
             let (login, owner, other) = people(id);
-            published(owner, id, version).await;
+            owner.must_publish(id, version).await;
             refused(other, id, 403, &format!("owned by {login}")).await;
             assert_eq!(owners(owner, id).await, login, "{id}");
         }
@@ -77,10 +74,10 @@ async fn released_packages_keep_their_owners() {
         [("go:example.com/acme/kit/v2", &alice, &bob), ("go:example.com/acme/Kit/v3", &bob, &alice)]
     {
         let version = format!("{}.0.0", &next[next.len() - 1..]);
-        assert_eq!(publish(other, next, &version).await.status, 403, "{next}");
-        published(owner, next, &version).await;
+        assert_eq!(other.publish_version(next, &version).await.status, 403, "{next}");
+        owner.must_publish(next, &version).await;
     }
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -90,15 +87,15 @@ async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
         return;
     };
     let admin = cluster.admin();
-    let bob = publisher(&admin, "bob").await;
+    let bob = admin.publisher_of_everything("bob").await;
     for id in in_older_formats("kit") {
-        published(&bob, &id, "1.0.0").await;
+        bob.must_publish(&id, "1.0.0").await;
     }
     upgrade(&mut cluster).await;
 
     let others = ["npm:@shop/ui", "go:example.com/acme/kit/tools"].map(str::to_owned);
     for id in in_older_formats("new").into_iter().chain(others) {
-        published(&bob, &id, "1.0.0").await;
+        bob.must_publish(&id, "1.0.0").await;
     }
     let visitor = Visitor::new(&cluster.public_url).with_token(admin.token());
     let is_reported = async || {
@@ -123,16 +120,16 @@ async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
     let is_open = |id: &String| !id.contains(':') || id.starts_with("image:") || id.contains('@');
     let (open, closed): (Vec<_>, Vec<_>) = in_older_formats("later").into_iter().partition(is_open);
     for id in open {
-        published(&bob, &id, "1.0.0").await;
+        bob.must_publish(&id, "1.0.0").await;
     }
     for id in closed.iter().map(String::as_str).chain(["npm:@types/node"]) {
         refused(&bob, id, 403, "no namespace contains").await;
     }
     cluster.command(&[&["namespace", "claim"], &namespaces[..]].concat()).await;
     for id in closed {
-        published(&bob, &id, "1.0.0").await;
+        bob.must_publish(&id, "1.0.0").await;
     }
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -142,19 +139,19 @@ async fn an_upgrade_lets_no_job_create_packages_of_a_team() {
         return;
     };
     let admin = cluster.admin();
-    let alice = publisher(&admin, "alice").await;
+    let alice = admin.publisher_of_everything("alice").await;
     team_of_alice(&cluster, "acme").await;
     let job = trusted_job(&cluster, &gitlab, &alice, &in_older_formats("*")).await;
-    published(&job, "pypi:acme-kit", "1.0.0").await;
+    job.must_publish("pypi:acme-kit", "1.0.0").await;
     upgrade(&mut cluster).await;
 
-    published(&job, "pypi:acme-kit", "1.1.0").await;
-    published(&job, "pypi:acme-new", "1.0.0").await;
+    job.must_publish("pypi:acme-kit", "1.1.0").await;
+    job.must_publish("pypi:acme-new", "1.0.0").await;
     for (namespace, id) in [("image:acme/*", "image:acme/api"), ("npm:@acme/*", "npm:@acme/ui")] {
         let advice = format!("namespace claim '{namespace}' --team acme");
         refused(&job, id, 403, &advice).await;
         claim(&admin, namespace, "team:acme").await;
-        published(&job, id, "1.0.0").await;
+        job.must_publish(id, "1.0.0").await;
     }
-    assert_explained(&cluster).await;
+    cluster.assert_explained().await;
 }

@@ -1,13 +1,12 @@
 //! The other package managers: each publishes a package, and installs those of all others.
 
 use cratekeeper_tests::{
-    ClientNetwork, IdentityProvider, NpmPackage, NpmUpstream, PackageUser, Setup, workspace,
+    ClientNetwork, IdentityProvider, NpmPackage, NpmUpstream, PackageUser, Setup, gitlab_job,
+    mirroring_npm, serving_npm, workspace,
 };
 use serde_json::json;
 
-use super::{GUIDE, commands_of_guide, for_cluster, publisher, serving_npm, user};
-use crate::public::mirroring_npm;
-use crate::trusted_jobs::{gitlab_job, trust};
+use super::{GUIDE, commands_of_guide, for_cluster, user};
 
 /// How to use a package manager. `NAMES` are packages to install.
 struct Program {
@@ -55,7 +54,7 @@ async fn all_package_managers_understand_each_other() {
     let Some(network) = network else { return };
     let network = network.with(&cluster.public_url);
     let registry = format!("{}/npm/", cluster.public_url);
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["npm:@acme/*"]).await;
     let equipped = |name: &str| {
         let user = user(&network, &cluster, &alice, name).with("REGISTRY", &registry);
         let acme = json!({"npmRegistryServer": registry, "npmPublishRegistry": registry, "npmAuthToken": alice.token()});
@@ -104,7 +103,7 @@ async fn all_package_managers_understand_each_other() {
     let pipeline = json!({"login": "gitlab.acme.job", "issuer": "gitlab",
         "scopes": ["read", "publish-new", "publish-update"], "crates": ["npm:@acme/job"],
         "claims": {"project_path": "acme/job"}});
-    trust(&admin, pipeline).await;
+    admin.trust(pipeline).await;
     let token = gitlab.job_token(gitlab_job(&gitlab, "acme/job"), "npm:127.0.0.1");
     let job = network.user("job").with("GITLAB_CI", "true").with("NPM_ID_TOKEN", &token);
     let config = json!({"publishConfig": {"registry": registry}});
@@ -131,9 +130,9 @@ async fn install_with_settings(setup: Setup, public: &NpmUpstream, has_upstream:
     if !has_upstream {
         network = network.with(&public.url());
     }
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["npm:@acme/*"]).await;
     let package = NpmPackage::new("@acme/ui", "1.0.0");
-    alice.publish_npm(&package).await.expect_ok("a package");
+    alice.publish(&package).await.expect_ok("a package");
 
     let guide = std::fs::read_to_string(workspace().join(GUIDE)).expect("the guide");
     let (one_url, only_own) = guide.split_once("## Only your own").expect("a section");

@@ -1,10 +1,10 @@
 //! Single requests of npm's clients and of update bots: one version, other addresses of the registry, scopes of tokens, and errors.
 
-use cratekeeper_tests::{Answer, Client, Cluster, NpmPackage, PUBLISHER_SCOPES, Setup};
+use cratekeeper_tests::{
+    Answer, Client, Cluster, NpmPackage, PUBLISHER_SCOPES, Setup, serving_npm,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
-
-use super::{publisher, serving_npm};
 
 const UI: &str = "/npm/@acme%2fui";
 /// Another name of the node, as in a container network.
@@ -14,10 +14,10 @@ const OTHER_HOST: &str = "registry:8080";
 async fn requests_for_npm_packages_get_exact_answers() {
     let setup = serving_npm(1).set("http.other_urls", vec![format!("http://{OTHER_HOST}")]);
     let cluster = setup.start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["npm:@acme/*"]).await;
     for version in ["1.0.0", "1.1.0"] {
         let package = NpmPackage::new("@acme/ui", version);
-        alice.publish_npm(&package).await.expect_ok(version);
+        alice.publish(&package).await.expect_ok(version);
     }
     versions_and_tags_have_addresses(&alice).await;
     clients_find_tarballs_where_they_have_asked(&cluster, &alice).await;
@@ -39,11 +39,11 @@ async fn npm_names_without_a_scope_wait_for_older_nodes() {
     let serve = |cluster: &mut Cluster| cluster.nodes[0].set("packages.formats", vec!["npm"]);
     let cluster = setup.start_with(serve).await;
     let admin = cluster.admin();
-    let refused = admin.publish_npm(&NpmPackage::new("acme-ui", "1.0.0")).await;
+    let refused = admin.publish(&NpmPackage::new("acme-ui", "1.0.0")).await;
     let reason = "npm packages without a scope need feature level 12";
     assert!(refused.text().contains(reason), "{}", refused.text());
     let scoped = NpmPackage::new("@acme/ui", "1.0.0");
-    admin.publish_npm(&scoped).await.expect_ok("a scope");
+    admin.publish(&scoped).await.expect_ok("a scope");
 }
 
 async fn versions_and_tags_have_addresses(alice: &Client) {
@@ -106,7 +106,7 @@ async fn warnings_need_only_the_right_to_yank(cluster: &Cluster, alice: &Client)
     let warned = alice.get("/npm/@acme/ui/1.0.0").await.json();
     assert_eq!(warned["deprecated"], "use 1.1");
     let next = NpmPackage::new("@acme/ui", "2.0.0");
-    let refused = yanker.publish_npm(&next).await;
+    let refused = yanker.publish(&next).await;
     assert_refused(&refused, 403, "does not have the scope `publish-update`");
 
     let reading = json!({"name": "reads", "scopes": ["read"], "crates": ["npm:@acme/*"]});
@@ -144,7 +144,7 @@ async fn provenance_is_not_dropped_silently(alice: &Client) {
 async fn packages_can_export_thousands_of_files(alice: &Client) {
     let icons = (0..20_000).map(|icon| (format!("./icons/{icon}"), format!("./{icon}.js")));
     let package = NpmPackage::new("@acme/icons", "1.0.0").field("exports", Value::from_iter(icons));
-    alice.publish_npm(&package).await.expect_ok("many exports");
+    alice.publish(&package).await.expect_ok("many exports");
 }
 
 async fn mistakes_in_settings_are_explained(cluster: &Cluster, alice: &Client) {
@@ -181,11 +181,11 @@ async fn names_without_a_scope_need_a_claim(cluster: &Cluster) {
     let alice = admin.with_token(&token);
     let package = NpmPackage::new("acme-ui", "1.0.0");
     let claim = ["namespace", "claim", "npm:acme-ui"];
-    let refused = alice.publish_npm(&package).await;
+    let refused = alice.publish(&package).await;
     let advice = format!("run `cratekeeper {}`", claim.join(" "));
     assert_refused(&refused, 403, &advice);
     cluster.command(&claim).await;
-    alice.publish_npm(&package).await.expect_ok("a package");
+    alice.publish(&package).await.expect_ok("a package");
     let found = alice.get("/npm/acme-ui/latest").await.expect_ok("it");
     let tarball = found.json()["dist"]["tarball"].clone();
     let path = "/npm/acme-ui/-/acme-ui-1.0.0.tgz";

@@ -4,14 +4,12 @@ use std::fs;
 
 use cratekeeper_tests::{
     Client, ClientNetwork, Cluster, PackageUser, PypiFeatures, PypiUpstream, Setup,
-    UpstreamRequest, Wheel,
+    UpstreamRequest, Wheel, serving_python,
 };
 use reqwest::Method;
 use serde_json::json;
 
-use super::{
-    commands_on_page, login_on_page, public_index_on_page, publisher, python_user, serving_python,
-};
+use super::{commands_on_page, login_on_page, public_index_on_page, python_user};
 
 const CLIENTS: [&str; 3] = ["uv", "twine", "pip"];
 const TWINE: &str = "twine upload --non-interactive --disable-progress-bar --repository-url $URL/pypi/ -u alice -p $TOKEN";
@@ -22,7 +20,7 @@ async fn python_clients_upload_and_install() {
     public.add(&Wheel::new("requests", "2.0"));
     let setup = with_public_index(3, &public).balanced();
     let mut cluster = setup.quick_elections().start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["pypi:*"]).await;
     only_one_spelling_wins(&cluster, &alice).await;
     let network = ClientNetwork::new(&cluster.scratch, "Python clients", &CLIENTS).await;
     let Some(network) = network else {
@@ -64,7 +62,7 @@ async fn only_one_spelling_wins(cluster: &Cluster, alice: &Client) {
     let first = Wheel::new("acme-race", "1.0").source("code = 1");
     let second = Wheel::new("Acme.Race", "1.0.0").source("code = 2");
     let [one, other] = [0, 1].map(|node| cluster.nodes[node].client(alice.token()));
-    let (first, second) = tokio::join!(one.publish_wheel(&first), other.publish_wheel(&second));
+    let (first, second) = tokio::join!(one.publish(&first), other.publish(&second));
     let mut statuses = [first.status, second.status];
     statuses.sort_unstable();
     let texts = [first.text(), second.text()];
@@ -79,10 +77,10 @@ async fn lock_files_of_python_survive_a_yank() {
         return;
     };
     let network = network.with(&cluster.public_url);
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["pypi:*"]).await;
     for version in ["1.0", "1.1"] {
         let wheel = Wheel::new("acme-kit", version);
-        alice.publish_wheel(&wheel).await.expect_ok("a version");
+        alice.publish(&wheel).await.expect_ok("a version");
     }
     let user = python_user(&network, "alice", &cluster, &alice);
     let lock = "uv init --quiet --bare app; cd app; uv add --quiet acme-kit";
@@ -111,9 +109,9 @@ async fn private_names_win_over_public_ones() {
     let setup = with_public_index(3, &public).faulty();
     let setup = setup.set("registry.read_access", "authenticated");
     let mut cluster = setup.start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["pypi:*"]).await;
     let kit = Wheel::new("acme-kit", "1.0").field("Requires-Dist", "public-lib>=2");
-    alice.publish_wheel(&kit).await.expect_ok("a package");
+    alice.publish(&kit).await.expect_ok("a package");
     hide_names(&cluster).await;
     // No one has published the names after the first one.
     for name in ["acme-hidden", "acme-new", "planned-kit", "PLANNED_kit.2"] {
@@ -153,7 +151,7 @@ async fn private_names_win_over_public_ones() {
 async fn hide_names(cluster: &Cluster) {
     let admin = cluster.admin();
     let hidden = Wheel::new("acme-hidden", "1.0");
-    admin.publish_wheel(&hidden).await.expect_ok("a package");
+    admin.publish(&hidden).await.expect_ok("a package");
     let path = "/api/v1/limits/pypi:acme-hidden";
     let no_readers = json!({"readers": []}).to_string().into();
     let limited = admin.send(Method::PUT, path, Some(no_readers)).await;
@@ -171,7 +169,7 @@ async fn a_node_that_lags_does_not_redirect(cluster: &Cluster, client: &Client) 
     let slow = &cluster.nodes[(leader + 1) % 3];
     slow.hold_up("apply-before-write=sleep(900)").await;
     let fresh = Wheel::new("fresh-kit", "1.0");
-    let published = cluster.admin_at(leader).publish_wheel(&fresh).await;
+    let published = cluster.admin_at(leader).publish(&fresh).await;
     published.expect_ok("a package");
     let client = slow.client(client.token());
     let found = client.get("/pypi/simple/fresh-kit/").await;
@@ -212,7 +210,7 @@ async fn poetry_and_maturin_upload_and_install() {
         return;
     };
     let network = network.with(&cluster.public_url);
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["pypi:*"]).await;
     let home = std::env::var("HOME").unwrap_or_default();
     let rustup = std::env::var("RUSTUP_HOME").unwrap_or_else(|_| format!("{home}/.rustup"));
     let user = python_user(&network, "alice", &cluster, &alice)

@@ -1,25 +1,25 @@
 //! Uploads without a real client: what is refused and why, and jobs that exchange their identity token first.
 
-use cratekeeper_tests::{Client, IdentityProvider, NO_TOKEN, Wheel, raw_exchange, upload_form};
+use cratekeeper_tests::{
+    Client, IdentityProvider, NO_TOKEN, Wheel, gitlab_job, raw_exchange, serving_python,
+    upload_form,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
-
-use super::{publisher, serving_python};
-use crate::trusted_jobs::gitlab_job;
 
 const JSON: &str = "application/vnd.pypi.simple.v1+json";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn uploads_of_python_packages_are_validated() {
     let cluster = serving_python(1).start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["pypi:*"]).await;
     let kit = Wheel::new("Acme.Kit", "1.0").field("Requires-Python", ">=3.9");
     wheels_keep_their_name_and_content(&alice, &kit).await;
     let file = kit.bytes();
     let other_name = upload_form(&[("name", "kit")], &kit.file_name(), &file);
     let refused = alice.publish_python_form(other_name).await;
     assert_eq!(refused.status, 400, "{}", refused.text());
-    let anonymous = alice.with_token(NO_TOKEN).publish_wheel(&kit).await;
+    let anonymous = alice.with_token(NO_TOKEN).publish(&kit).await;
     assert_eq!(anonymous.status, 401, "{}", anonymous.text());
     assert_eq!(anonymous.header("www-authenticate"), Some("Basic realm=\"cratekeeper\""));
     let no_variable = [("authorization", "Basic YWxpY2U6")];
@@ -30,7 +30,7 @@ async fn uploads_of_python_packages_are_validated() {
     assert!(text.starts_with("the password is empty"), "{text}");
     assert_eq!(refused.status, 401, "{text}");
     let crates_only = cluster.admin().publisher("bob").await;
-    let refused = crates_only.publish_wheel(&Wheel::new("bobs", "1.0")).await;
+    let refused = crates_only.publish(&Wheel::new("bobs", "1.0")).await;
     assert_eq!(refused.status, 403, "{}", refused.text());
 
     let page = get(&alice, "/pypi/simple/acme.kit/", JSON).await;
@@ -48,7 +48,7 @@ async fn uploads_of_python_packages_are_validated() {
 }
 
 async fn attestations_are_not_dropped_silently(alice: &Client, kit: &Wheel) {
-    let plain = alice.publish_wheel(kit).await.expect_ok("the same file");
+    let plain = alice.publish(kit).await.expect_ok("the same file");
     assert_eq!(plain.text(), "");
     let form = upload_form(&[("attestations", "[{}]")], &kit.file_name(), &kit.bytes());
     let attested = alice.publish_python_form(form).await;
@@ -73,15 +73,15 @@ async fn other_tags_bring_no_other_code(alice: &Client) {
 
 /// Publishes a wheel of `Acme.Kit`, and then another one with the same file name.
 pub(crate) async fn wheels_keep_their_name_and_content(client: &Client, kit: &Wheel) {
-    client.publish_wheel(kit).await.expect_ok("a wheel");
-    client.publish_wheel(kit).await.expect_ok("the same wheel");
+    client.publish(kit).await.expect_ok("a wheel");
+    client.publish(kit).await.expect_ok("the same wheel");
     for name in ["acme-kit", "Acme.Kit", "ACME__kit"] {
         let listed = client.get(&format!("/pypi/simple/{name}/")).await;
         let listed = listed.expect_ok("another spelling").text();
         assert!(listed.contains(&kit.file_name()), "{name}: {listed}");
     }
     let other = kit.clone().source("other = 1");
-    let other = client.publish_wheel(&other).await;
+    let other = client.publish(&other).await;
     let path = format!("/pypi/files/acme-kit/{}", kit.file_name());
     let downloaded = client.get(&path).await.expect_ok("the wheel");
     assert!(downloaded.body == kit.bytes(), "a wheel has other content");
@@ -89,7 +89,7 @@ pub(crate) async fn wheels_keep_their_name_and_content(client: &Client, kit: &Wh
         "Acme_Kit-1.0-py3-none-any.whl exists with different content; publish another version";
     assert_eq!((other.status, other.text().trim()), (409, reason));
     let renamed = Wheel::new("acme-kit", "1.0.0").source("other = 1");
-    let renamed = client.publish_wheel(&renamed).await;
+    let renamed = client.publish(&renamed).await;
     let text = renamed.text();
     assert_eq!(renamed.status, 409, "other code under a new name: {text}");
 }
@@ -140,7 +140,7 @@ async fn get(client: &Client, path: &str, accept: &str) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn refusals_of_uploads_are_in_the_status_line() {
     let cluster = serving_python(1).start().await;
-    let alice = publisher(&cluster, "alice").await;
+    let alice = cluster.admin().publisher_of("alice", &["pypi:*"]).await;
     let head = format!(
         "POST /pypi/ HTTP/1.1\r\nhost: x\r\nauthorization: {}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n",
         alice.token()
@@ -157,7 +157,7 @@ async fn jobs_exchange_their_identity_token_as_on_the_public_index() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     let kit = |version| Wheel::new("acme-kit", version);
-    admin.publish_wheel(&kit("1.0")).await.expect_ok("a package");
+    admin.publish(&kit("1.0")).await.expect_ok("a package");
     let trust = ["trust", "gitlab", "acme/kit", "--package", "pypi:acme-kit"];
     cluster.command(&trust).await;
 
@@ -171,12 +171,12 @@ async fn jobs_exchange_their_identity_token_as_on_the_public_index() {
         let minted = minted.expect_ok("an exchange").json();
         let token = minted["token"].as_str().expect("a token");
         let job = admin.with_token(token);
-        job.publish_wheel(&kit(version)).await.expect_ok("a version");
+        job.publish(&kit(version)).await.expect_ok("a version");
         for _ in 0..2 {
             let burned = anonymous.post("/_/oidc/burn-token", &json!({"token": token})).await;
             assert_eq!(burned.status, 202, "{}", burned.text());
         }
-        let refused = job.publish_wheel(&kit("2.0")).await;
+        let refused = job.publish(&kit("2.0")).await;
         assert_eq!(refused.status, 401, "{}", refused.text());
     }
     let refused =

@@ -21,9 +21,9 @@ async fn a_newcomer_installs_and_publishes_without_cargo() {
     };
     let admin = cluster.admin();
     let ui = NpmPackage::new("@acme/ui", "3.3.0");
-    admin.publish_npm(&ui).await.expect_ok("an npm package");
+    admin.publish(&ui).await.expect_ok("an npm package");
     let kit = Wheel::new("acme-kit", "1.0");
-    admin.publish_wheel(&kit).await.expect_ok("a wheel");
+    admin.publish(&kit).await.expect_ok("a wheel");
 
     let anyone = Visitor::new(&cluster.public_url);
     let link = invite(&anyone.with_token(&cluster.admin_token), "alice").await;

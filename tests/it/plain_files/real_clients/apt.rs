@@ -5,11 +5,11 @@ use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
 use cratekeeper_tests::{
-    ClientNetwork, FileServer, PackageUser, Scratch, UpstreamFault, amount, wait_until,
+    ClientNetwork, FileServer, PackageUser, Scratch, UpstreamFault, amount, mirroring_files,
+    wait_until,
 };
 
 use super::{mirror_url, start_private};
-use crate::plain_files::mirroring_files;
 
 const PROGRAMS: [&str; 4] = ["apt-get", "apt-ftparchive", "gpg", "gpg-agent"];
 /// The layouts of `apt_repository.sh`. Each has one package with its name.

@@ -2,11 +2,10 @@
 
 use cratekeeper_tests::{
     ClientNetwork, Cluster, FileServer, PackageUser, Scratch, UpstreamFault, debian_archive,
-    figure, prove_time, wait_until,
+    figure, mirroring_files, prove_time, serving_files, wait_until,
 };
 
 use super::mirror_url;
-use crate::plain_files::{mirroring_files, serving_files};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn debootstrap_works_without_the_upstream() {

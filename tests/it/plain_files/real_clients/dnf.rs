@@ -1,9 +1,10 @@
 //! dnf with a repository that changes.
 
-use cratekeeper_tests::{ClientNetwork, FileServer, PackageUser, Scratch, UpstreamFault};
+use cratekeeper_tests::{
+    ClientNetwork, FileServer, PackageUser, Scratch, UpstreamFault, serving_files,
+};
 
 use super::{mirror_url, start_private};
-use crate::plain_files::serving_files;
 
 const PROGRAMS: [&str; 3] = ["dnf", "rpmbuild", "createrepo_c"];
 const INSTALL: &str = "dnf --assumeyes --noplugins --config=$HOME/dnf.conf --installroot=$HOME/root --releasever=1 \

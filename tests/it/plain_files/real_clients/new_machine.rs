@@ -5,12 +5,11 @@ use std::process::Command;
 
 use cratekeeper_tests::{
     ClientNetwork, Cluster, FileServer, Outcome, Package, PackageUser, Scratch, Upstream, figure,
-    workspace,
+    mirroring_files, workspace,
 };
 
 use super::debootstrap::{debootstrap, serve_debian};
 use super::rustup::{PUBLISH, target};
-use crate::plain_files::mirroring_files;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_build_runs_again_without_any_public_server() {

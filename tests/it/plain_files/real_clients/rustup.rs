@@ -1,9 +1,10 @@
 //! rustup with a channel that the test builds.
 
-use cratekeeper_tests::{ClientNetwork, FileServer, PackageUser, Scratch, UpstreamFault};
+use cratekeeper_tests::{
+    ClientNetwork, FileServer, PackageUser, Scratch, UpstreamFault, serving_files,
+};
 
 use super::{mirror_url, start_private};
-use crate::plain_files::serving_files;
 
 /// Publishes a toolchain in the directory `channel`.
 pub(super) const PUBLISH: &str = include_str!("rust_channel.sh");

@@ -3,10 +3,11 @@
 use std::fs;
 use std::time::Duration;
 
-use cratekeeper_tests::{Cluster, NpmPackage, OsvReport, Outcome, Reply, Upstream, cratekeeper};
+use cratekeeper_tests::{
+    Cluster, NpmPackage, OsvReport, Outcome, Reply, Upstream, ago, cratekeeper,
+};
 use serde_json::{Value, json};
 
-use crate::public::{ago, apply, recorded, set_rules, use_version};
 use crate::recall::{Company, Services};
 
 const REPLAY: &str = "/api/v1/policy/replay";
@@ -29,16 +30,16 @@ An attack counts as stopped only if the rule lasts until the version is known to
 
 /// Without any rules, a build gets `debug` 26 minutes after its publication. Then OSV reports it.
 pub(crate) async fn later_advisories_stop_nothing(cluster: &mut Cluster, services: &Services) {
-    set_rules(&cluster.admin(), json!([])).await;
+    cluster.admin().set_rules(json!([])).await;
     let debug = NpmPackage::new("debug", "4.4.2");
     services.npm.add_published(&debug, &ago(Duration::from_secs(26 * 60)));
-    use_version(cluster, &debug).await;
+    cluster.use_version(&debug).await;
     services.osv.add(OsvReport::malware("MAL-2026-1", "debug", &["4.4.2"]));
     // A node that becomes the leader reads the source.
     cluster.nodes[0].stop().await;
     cluster.nodes[0].start_and_wait().await;
     let admin = cluster.admin();
-    recorded(&admin, "public_version_reported", 1).await;
+    admin.recorded("public_version_reported", 1).await;
     let policy = json!({"rule": [{"name": "malware", "deny": {"advisory": "malicious"}}]});
     let answer = admin.post(&format!("{REPLAY}?since=1d"), &policy).await;
     let past = answer.expect_ok(REPLAY).json()["past"].take();
@@ -101,7 +102,7 @@ async fn mistakes_are_explained(company: &Company) {
     let for_real = ["policy", "apply", "new.toml", "--since", "30d"];
     let refused = cluster.refused_command(&for_real).await;
     assert!(refused.contains("--dry-run"), "{refused}");
-    let same = apply(cluster, "rule = []", &["--dry-run", "--since", "1d"]).await;
+    let same = cluster.apply_policy("rule = []", &["--dry-run", "--since", "1d"]).await;
     assert!(same.contains("nothing to try on the past"), "{same}");
 
     let (path, none) = (format!("{REPLAY}?since=1d"), json!({"rule": []}));

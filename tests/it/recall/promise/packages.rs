@@ -2,12 +2,10 @@
 
 use cratekeeper_tests::{
     Client, Gem, GemUpstream, GoUpstream, ImageContent, ImageUpstream, MavenUpstream, NpmPackage,
-    NpmUpstream, Package, PypiUpstream, Setup, Upstream, Wheel, zip,
+    NpmUpstream, Package, PypiUpstream, Setup, TestPackage, Upstream, Wheel, sample_id,
+    small_image,
 };
 use reqwest::Method;
-
-use crate::images::small_image;
-use crate::packages::all_formats::id;
 
 pub(crate) const FORMATS: [&str; 7] = ["crate", "npm", "pypi", "maven", "go", "gem", "image"];
 /// The name of the company's own library in each format.
@@ -123,13 +121,13 @@ pub(super) async fn publish(client: &Client, format: &str, name: &str, minor: us
     let version = version(format, minor);
     let answer = match format {
         "crate" => client.publish(&Package::new(name, &version)).await,
-        "npm" => {
-            let package = NpmPackage::new(&format!("@acme/{name}"), &version);
-            client.publish_npm(&package).await
-        }
-        "pypi" => {
-            let wheel = Wheel::new(&format!("acme-{name}"), &version);
-            client.publish_wheel(&wheel).await
+        "npm" | "pypi" | "go" => {
+            client
+                .publish(&TestPackage::new(
+                    &sample_id(format, name),
+                    version.trim_start_matches('v'),
+                ))
+                .await
         }
         "maven" => {
             let artifact = format!("com.acme:{name}:{version}");
@@ -137,16 +135,7 @@ pub(super) async fn publish(client: &Client, format: &str, name: &str, minor: us
             let pom = MavenUpstream::pom(&artifact, &[]);
             client.send(Method::PUT, &path, Some(pom.into())).await
         }
-        "go" => {
-            let path = format!("/go/example.com/acme/{name}/@v/{version}.zip");
-            let archive = zip(&[("go.mod", &format!("module example.com/acme/{name}\n"))]);
-            client.send(Method::PUT, &path, Some(archive.into())).await
-        }
-        "gem" => {
-            let gem = Gem::new(&format!("acme_{name}"), &version).bytes();
-            let path = "/gems/api/v1/gems";
-            client.send(Method::POST, path, Some(gem.into())).await
-        }
+        "gem" => client.publish(&Gem::new(&format!("acme_{name}"), &version)).await,
         _ => {
             let repository = client.image(&format!("shop/{name}"));
             return repository.push(&version, &image(name, minor)).await;
@@ -160,7 +149,7 @@ pub(super) fn release_name(format: &str, name: &str, minor: usize) -> String {
     let package = match format {
         "crate" => name.to_owned(),
         "image" => format!("image:shop/{name}"),
-        _ => id(format, name),
+        _ => sample_id(format, name),
     };
     format!("{package}@{}", version(format, minor))
 }

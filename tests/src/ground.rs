@@ -4,23 +4,27 @@
 
 use std::time::{Duration, Instant};
 
-use cratekeeper_tests::history::{Promises, Recorder, Traffic, TrafficSpec, assert_sound, collect};
-use cratekeeper_tests::{
-    Client, Cluster, NO_TOKEN, Package, Setup, amount, figure, lab, wait_for_within,
-    wait_until_within,
-};
 use reqwest::Method;
 use serde_json::Value;
 
+use crate::client::{Client, NO_TOKEN};
+use crate::cluster::{Cluster, Setup};
+use crate::effort::amount;
+use crate::history::{Promises, Recorder, Traffic, TrafficSpec, assert_sound, collect};
+use crate::lab;
+use crate::package::Package;
+use crate::scratch::figure;
+use crate::wait::{wait_for_within, wait_until_within};
+
 /// Logging each request would cost as much as answering it.
-pub(crate) const LOG: &str = "warn";
+pub const FAULT_LOG_LEVEL: &str = "warn";
 /// Time limit from the end of a fault until the cluster is healthy.
 const HEAL_WITHIN: Duration = Duration::from_secs(30);
 
-pub(crate) struct Ground {
-    pub(crate) test: &'static str,
-    pub(crate) cluster: Cluster,
-    pub(crate) publisher: Client,
+pub struct Ground {
+    pub test: &'static str,
+    pub cluster: Cluster,
+    pub publisher: Client,
     /// Clients of the balancer and of all nodes that exist at the start.
     traffic: Option<Traffic>,
     markers: usize,
@@ -29,14 +33,14 @@ pub(crate) struct Ground {
 
 impl Ground {
     /// Returns `None`, and prints why, on a machine that cannot inject faults.
-    pub(crate) async fn prepare(test: &'static str, setup: Setup) -> Option<Ground> {
+    pub async fn prepare(test: &'static str, setup: Setup) -> Option<Ground> {
         let bridge = lab::bridge(test)?;
         let setup = setup.quick_elections().balanced().in_networks(bridge);
-        let cluster = setup.set("log.level", LOG).start().await;
+        let cluster = setup.set("log.level", FAULT_LOG_LEVEL).start().await;
         Some(Ground::of(test, cluster).await)
     }
 
-    pub(crate) async fn of(test: &'static str, cluster: Cluster) -> Ground {
+    pub async fn of(test: &'static str, cluster: Cluster) -> Ground {
         let publisher = cluster.admin().publisher("steady").await;
         let traffic = match cluster.admin().with_token(NO_TOKEN).get("/index/config.json").await {
             open if open.status == 200 => Some(Traffic::start(light(&cluster)).await),
@@ -48,7 +52,7 @@ impl Ground {
 
     /// Call this after a fault. Checks that `voters` nodes vote, all running nodes reach the same history in time, and the next publish
     /// succeeds. Every node must then return that publish to a client that has already seen it.
-    pub(crate) async fn heals(&mut self, voters: usize) {
+    pub async fn heals(&mut self, voters: usize) {
         let began = Instant::now();
         let left = || HEAL_WITHIN.saturating_sub(began.elapsed());
         self.cluster.assert_all_run();
@@ -112,13 +116,13 @@ impl Ground {
     }
 
     /// Returns the recorder of the client traffic, which also records the faults.
-    pub(crate) fn recorder(&self) -> Option<Recorder> {
+    pub fn recorder(&self) -> Option<Recorder> {
         self.traffic.as_ref().map(|traffic| traffic.recorder().clone())
     }
 
     /// Call this at the end. Checks that all nodes have the same history and that every recorded response matches it. Returns the
     /// history.
-    pub(crate) async fn sound(&mut self) -> Vec<Value> {
+    pub async fn sound(&mut self) -> Vec<Value> {
         if let Some(traffic) = self.traffic.take() {
             let history = traffic.finish().await;
             let last = collect(&self.cluster, &history).await;

@@ -5,30 +5,35 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use cratekeeper_tests::{Cargo, Client, Cluster, Package, wait_for, wait_until};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
+use crate::cargo::Cargo;
+use crate::client::Client;
+use crate::cluster::Cluster;
+use crate::package::Package;
+use crate::wait::{wait_for, wait_until};
+
 /// One acknowledged publish.
 #[derive(Debug, Clone)]
-pub(crate) struct Acknowledged {
-    pub(crate) name: String,
-    pub(crate) version: String,
-    pub(crate) checksum: String,
-    pub(crate) at: Instant,
+pub struct Acknowledged {
+    pub name: String,
+    pub version: String,
+    pub checksum: String,
+    pub at: Instant,
 }
 
 /// Clients that publish until [`Workload::finish`].
-pub(crate) struct Workload {
+pub struct Workload {
     stop: Arc<AtomicBool>,
     count: watch::Sender<usize>,
     clients: Vec<JoinHandle<Vec<Acknowledged>>>,
 }
 
 impl Workload {
-    pub(crate) fn start(publisher: &Client, clients: usize) -> Workload {
+    pub fn start(publisher: &Client, clients: usize) -> Workload {
         let stop = Arc::new(AtomicBool::new(false));
         let count = watch::Sender::new(0);
         let clients = (0..clients)
@@ -40,7 +45,7 @@ impl Workload {
     }
 
     /// Waits until `more` further publishes have been acknowledged.
-    pub(crate) async fn progress(&self, more: usize) {
+    pub async fn progress(&self, more: usize) {
         let goal = *self.count.borrow() + more;
         let what = format!("{more} further publishes");
         wait_until(&what, async || {
@@ -52,7 +57,7 @@ impl Workload {
     }
 
     /// Stops the clients. Returns every acknowledged publish, ordered by time.
-    pub(crate) async fn finish(self) -> Vec<Acknowledged> {
+    pub async fn finish(self) -> Vec<Acknowledged> {
         self.stop.store(true, Ordering::Relaxed);
         let mut all = Vec::new();
         for client in self.clients {
@@ -110,13 +115,13 @@ async fn publish_until_acknowledged(publisher: &Client, package: &Package) {
     }
 }
 
-pub(crate) fn longest_gap(acknowledged: &[Acknowledged]) -> Duration {
+pub fn longest_gap(acknowledged: &[Acknowledged]) -> Duration {
     let times = acknowledged.windows(2).map(|pair| pair[1].at - pair[0].at);
     times.max().unwrap_or_default()
 }
 
 /// Checks that every running node has all acknowledged versions in its index with their checksums, and that they can be downloaded.
-pub(crate) async fn assert_nothing_lost(cluster: &Cluster, acknowledged: &[Acknowledged]) {
+pub async fn assert_nothing_lost(cluster: &Cluster, acknowledged: &[Acknowledged]) {
     let mut names: Vec<&str> = acknowledged.iter().map(|one| one.name.as_str()).collect();
     names.sort_unstable();
     names.dedup();
@@ -162,13 +167,13 @@ pub(crate) async fn assert_nothing_lost(cluster: &Cluster, acknowledged: &[Ackno
 }
 
 /// Runs real cargo commands one after the other. Each must succeed.
-pub(crate) struct CargoAtWork {
+pub struct CargoAtWork {
     stop: Arc<AtomicBool>,
     running: JoinHandle<usize>,
 }
 
 impl CargoAtWork {
-    pub(crate) fn start(cluster: &Cluster) -> CargoAtWork {
+    pub fn start(cluster: &Cluster) -> CargoAtWork {
         let stop = Arc::new(AtomicBool::new(false));
         let cargo = cluster.cargo("busy");
         let running = tokio::spawn(publish_and_fetch(cargo, stop.clone()));
@@ -176,7 +181,7 @@ impl CargoAtWork {
     }
 
     /// Only fetches a crate, which is published before the faults begin. Each command must succeed.
-    pub(crate) async fn fetching(cluster: &Cluster) -> CargoAtWork {
+    pub async fn fetching(cluster: &Cluster) -> CargoAtWork {
         let package = Package::new("fetched", "1.0.0");
         let published = cluster.admin().publish(&package).await;
         published.expect_ok("a publish before");
@@ -186,7 +191,7 @@ impl CargoAtWork {
     }
 
     /// Stops the commands and returns how many have run.
-    pub(crate) async fn finish(self) -> usize {
+    pub async fn finish(self) -> usize {
         self.stop.store(true, Ordering::Relaxed);
         self.running.await.expect("no cargo command failed")
     }

@@ -5,64 +5,55 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Client, Cluster, Outcome, Scratch, Setup, cratekeeper, wait_until};
+use time::Date;
 
-pub(crate) const MINUTE: i64 = 60;
-pub(crate) const HOUR: i64 = 60 * MINUTE;
-pub(crate) const DAY: i64 = 24 * HOUR;
-pub(crate) const LAST_SWEEP: &str = "cratekeeper_image_last_sweep_timestamp_seconds";
+use crate::binary::cratekeeper;
+use crate::cargo::Outcome;
+use crate::client::Client;
+use crate::cluster::{Cluster, Setup};
+use crate::scratch::Scratch;
+use crate::wait::wait_until;
 
-pub(crate) struct Registry {
-    pub(crate) cluster: Cluster,
-    pub(crate) admin: Client,
-    clocks: Vec<FakeClock>,
+pub const LAST_SWEEP: &str = "cratekeeper_image_last_sweep_timestamp_seconds";
+const KEEPS_ALL: &str = "keeping all public files";
+const HAS_CLEANED: &str = "looked for unused public files";
+
+pub struct SweptCluster {
+    pub cluster: Cluster,
+    pub admin: Client,
     store: PathBuf,
 }
 
-impl Registry {
-    /// Returns `None` without libfaketime.
-    pub(crate) async fn start(setup: Setup, scratch: Scratch) -> Option<Registry> {
-        let mut clocks = Vec::new();
-        let cluster = setup.start_in_with(scratch, |cluster| {
-            for node in &mut cluster.nodes {
-                clocks.extend(FakeClock::of(node, &cluster.scratch));
-            }
-        });
-        let cluster = cluster.await;
-        if clocks.len() < cluster.nodes.len() {
-            return None;
-        }
-        let registry = Registry {
+impl SweptCluster {
+    pub async fn start(setup: Setup, scratch: Scratch) -> SweptCluster {
+        let cluster = setup.with_clocks().start_in(scratch).await;
+        let registry = SweptCluster {
             admin: cluster.admin(),
             store: cluster.scratch.path().join("tarballs"),
             cluster,
-            clocks,
         };
         // The first sweep comes right after the start. Later ones come only after the clocks have jumped.
         registry.wait_for_sweep(1.0, None).await;
-        Some(registry)
+        registry
     }
 
     /// Looks for the files of the store in this directory, such as that of an S3 server.
-    pub(crate) fn stored_in(self, store: PathBuf) -> Registry {
-        Registry { store, ..self }
+    pub fn stored_in(self, store: PathBuf) -> SweptCluster {
+        SweptCluster { store, ..self }
     }
 
     /// Sets all clocks this many seconds ahead of the real time.
-    pub(crate) fn jump(&self, seconds: i64) {
-        for clock in &self.clocks {
-            clock.jump(seconds);
-        }
+    pub fn jump(&self, seconds: i64) {
+        self.cluster.jump(seconds);
     }
 
     /// Sets the clocks ahead, and waits for the next sweep. A cleaning comes before it.
-    pub(crate) async fn sweep_after(&self, seconds: i64) {
+    pub async fn sweep_after(&self, seconds: i64) {
         self.jump_and_sweep(seconds, None).await;
     }
 
-    /// Like [`Registry::sweep_after`], while one node may not answer.
-    pub(crate) async fn sweep_without(&self, frozen: usize, seconds: i64) {
+    /// Like [`SweptCluster::sweep_after`], while one node may not answer.
+    pub async fn sweep_without(&self, frozen: usize, seconds: i64) {
         self.jump_and_sweep(seconds, Some(frozen)).await;
     }
 
@@ -86,19 +77,19 @@ impl Registry {
         .await;
     }
 
-    pub(crate) fn store(&self) -> PathBuf {
+    pub fn store(&self) -> PathBuf {
         self.store.clone()
     }
 
     /// Returns the names of all objects in the store.
-    pub(crate) fn objects(&self) -> BTreeSet<String> {
+    pub fn objects(&self) -> BTreeSet<String> {
         let folders = names_in(&self.store().join("images")).into_iter();
         let folders = folders.map(|folder| self.store().join("images").join(folder));
         folders.flat_map(|folder| names_in(&folder)).collect()
     }
 
     /// Runs the command line with the configuration of the first node.
-    pub(crate) async fn run(&self, arguments: &[&str]) -> Outcome {
+    pub async fn run(&self, arguments: &[&str]) -> Outcome {
         let config = self.cluster.nodes[0].config();
         let run = tokio::process::Command::new(cratekeeper())
             .args(arguments)
@@ -108,10 +99,30 @@ impl Registry {
             .output();
         run.await.expect("the binary starts").into()
     }
+
+    /// Sets the clock ahead, and waits until the daily cleaning is over.
+    pub async fn clean_after(&self, seconds: i64) {
+        let cleanings = || {
+            let log = self.cluster.nodes[0].said();
+            log.matches(KEEPS_ALL).count() + log.matches(HAS_CLEANED).count()
+        };
+        let before = cleanings();
+        self.jump(seconds);
+        wait_until("a cleaning", async || before < cleanings()).await;
+    }
 }
 
 fn names_in(folder: &Path) -> Vec<String> {
     let entries = fs::read_dir(folder).expect("a folder of the store");
     let names = entries.map(|entry| entry.expect("an entry").file_name());
     names.map(|name| name.into_string().expect("UTF-8")).collect()
+}
+
+/// Writes the record of a day on which the node was running, and no one downloaded anything.
+pub fn record_quiet_day(store: &Path, day: Date) {
+    let directory = store.join("downloaded-by");
+    fs::create_dir_all(&directory).expect("the store is writable");
+    let record = zstd::encode_all(format!("{day} 1=0-86400\n").as_bytes(), 1).expect("in memory");
+    let name = format!("{:02}", day.to_julian_day() % 91);
+    fs::write(directory.join(name), record).expect("the store is writable");
 }
