@@ -92,7 +92,7 @@ async fn served(cluster: &Cluster) -> Value {
     let etag = answer.header("etag").expect("an etag").to_owned();
     let again =
         anybody.try_send(Method::GET, "/api/openapi.json", None, &[("if-none-match", &etag)]).await;
-    assert_eq!(again.expect("an answer").status, 304);
+    again.expect("an answer").expect_status(304);
     answer.json()
 }
 
@@ -136,7 +136,7 @@ async fn methods(cluster: &Cluster, document: &Value) {
         }
         let address = path.replace("{path}", "se/rd/serde").replace(['{', '}'], "");
         let answer = cluster.admin().send(Method::TRACE, &address, None).await;
-        assert_eq!(answer.status, 405, "{path}: {}", answer.text());
+        answer.expect_status(405);
         let allowed = answer.header("allow").unwrap_or_default();
         let allowed: BTreeSet<String> = allowed.split(',').map(|it| it.trim().to_owned()).collect();
         assert_eq!(allowed, described, "{path}");
@@ -377,11 +377,9 @@ async fn proofs(calls: &mut Calls) {
 async fn problems(calls: &mut Calls, index: &str) {
     let gears = Package::new("gears", "1.0.0").depends_on("cogs", "1", index);
     for package in [Package::new("cogs", "1.0.0"), gears] {
-        let published = calls.client.publish(&package).await;
-        published.expect_ok(&package.name);
+        calls.client.publish(&package).await.expect_ok(&package.name);
     }
-    let yanked = calls.client.delete("/api/v1/crates/cogs/1.0.0/yank").await;
-    yanked.expect_ok("a yank");
+    calls.client.delete("/api/v1/crates/cogs/1.0.0/yank").await.expect_ok("a yank");
     let path = "/api/v1/problems?kind=withdrawn";
     let listed = calls.call("list_problems", path, 200, None).await.json();
     assert_eq!(listed["crates"][0]["name"], "gears", "{listed}");

@@ -47,8 +47,7 @@ fn good(place: usize) -> Leaf {
 }
 
 async fn publish_kept(client: &Client, version: &str) {
-    let answer = client.publish(&Package::new("kept", version)).await;
-    answer.expect_ok(version);
+    client.publish(&Package::new("kept", version)).await.expect_ok(version);
 }
 
 async fn wait_said(node: &Node, sentence: &str) {
@@ -171,7 +170,7 @@ async fn removed_for_good(cluster: &mut Cluster) {
         .expect("a member of that name");
     cluster.nodes[place].kill();
     let answer = cluster.admin_at(leader).delete(&format!("/api/v1/cluster/members/{id}")).await;
-    assert!(answer.status < 300, "{}", answer.text());
+    answer.expect_success();
     cluster.nodes[place].start();
     let ended = wait_for("the removed node stops", async || cluster.nodes[place].exited());
     assert!(!ended.await.success());

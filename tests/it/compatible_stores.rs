@@ -125,7 +125,7 @@ async fn a_slow_upload_succeeds_if_the_crate_is_published_again() {
     let slow = StoreFault::SlowUploads(Duration::from_secs(4));
     store.proxy.fails(slow);
     let first = admin.publish(&package).await;
-    assert_eq!(first.status, 503, "{}", first.text());
+    first.expect_status(503);
     assert!(first.detail().contains("publish again"), "{}", first.text());
     assert!(admin.index_lines("slow").await.is_empty());
     wait_until("publishing again succeeds", async || admin.publish(&package).await.status == 200)

@@ -87,8 +87,7 @@ async fn a_node_with_a_copy_of_the_store_waits(cluster: &mut Cluster) {
     cluster.nodes[moved].start();
     let why = ["uses another tarball store than node"];
     wait_reason(cluster, moved, &why).await;
-    let refused = cluster.admin_at(moved).publish(&Package::new("late", "1.1.0")).await;
-    assert_eq!(refused.status, 503, "{}", refused.text());
+    cluster.admin_at(moved).publish(&Package::new("late", "1.1.0")).await.expect_status(503);
     publish(cluster, leader, "late", "1.1.0").await;
 
     cluster.nodes[moved].stop().await;
@@ -150,8 +149,7 @@ async fn a_node_accepts_no_uploads_while_it_starts(
     assert!(pipe.expect("mkfifo runs").success());
     cluster.nodes[place].start();
     cluster.nodes[place].wait_alive().await;
-    let refused = cluster.admin_at(place).publish(&Package::new("kept", "1.1.0")).await;
-    assert_eq!(refused.status, 503, "{}", refused.text());
+    cluster.admin_at(place).publish(&Package::new("kept", "1.1.0")).await.expect_status(503);
     cluster.nodes[place].kill();
     fs::remove_file(&record).expect("the pipe can go");
 }
@@ -180,11 +178,9 @@ async fn a_missing_tarball_never_hides_later_ones() {
     // The nodes check 500 events at a time.
     let admin = cluster.admin();
     for _ in 0..250 {
-        let yanked = admin.delete("/api/v1/crates/lost/1.0.0/yank").await;
-        yanked.expect_ok("a yank");
+        admin.delete("/api/v1/crates/lost/1.0.0/yank").await.expect_ok("a yank");
         let path = "/api/v1/crates/lost/1.0.0/unyank";
-        let restored = admin.send(reqwest::Method::PUT, path, None).await;
-        restored.expect_ok("an unyank");
+        admin.send(reqwest::Method::PUT, path, None).await.expect_ok("an unyank");
     }
     publish(&cluster, 0, "lost", "1.1.0").await;
     cluster.nodes[0].stop().await;

@@ -104,10 +104,9 @@ async fn copies_are_served_while_the_bucket_is_down() {
     files.assert_need_a_token(&job).await;
     let deny = json!({"package": "npm:left-pad"});
     admin.set_rules(json!([{"name": "malware", "deny": deny}])).await;
-    assert_eq!(job.get(&npm_tarball_path(&files.public)).await.status, 403);
-    let revoked = admin.delete(&format!("/api/v1/tokens/{id}")).await;
-    revoked.expect_ok("a revocation");
-    assert_eq!(job.download("anvils", "1.0.0").await.status, 401);
+    job.get(&npm_tarball_path(&files.public)).await.expect_status(403);
+    admin.delete(&format!("/api/v1/tokens/{id}")).await.expect_ok("a revocation");
+    job.download("anvils", "1.0.0").await.expect_status(401);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -22,7 +22,7 @@ async fn documentation_appears_on_all_nodes() {
         alice.publish(&package).await.expect_ok(version);
     }
     let none = alice.get("/docs/big-anvils").await;
-    assert_eq!(none.status, 404);
+    none.expect_status(404);
     // The crate could also be a program, for which `cratekeeper docs publish` fails.
     assert!(none.text().contains("If it has a library"), "{}", none.text());
     let cargo = cluster.cargo("alice");
@@ -46,18 +46,16 @@ async fn documentation_appears_on_all_nodes() {
     assert_eq!(cluster.admin().sequence().await, before);
     std::fs::write(&source, "/// Heavier.\npub struct Anvil;\n").expect("it is writable");
     let second = cargo_doc(&cargo, "big-anvils").await;
-    let replaced = alice.store_docs("big-anvils/1.0.0", second).await;
-    replaced.expect_ok("a new one");
+    alice.store_docs("big-anvils/1.0.0", second).await.expect_ok("a new one");
     every_node_shows(&cluster, &page, "Heavier.").await;
 
     let before = alice.get(&page).await;
-    let newer = alice.store_docs("big-anvils/1.1.0", first).await;
-    newer.expect_ok("another version");
+    alice.store_docs("big-anvils/1.1.0", first).await.expect_ok("another version");
     // The page now leads to the other version, so browsers must not keep the old one.
     let known = before.header("etag").expect("an ETag").to_owned();
     let headers = [("if-none-match", known.as_str())];
     let again = alice.try_send(Method::GET, &page, None, &headers).await;
-    assert_eq!(again.expect("an answer").status, 200);
+    again.expect("an answer").expect_status(200);
     readers_find_the_way(&cluster, &page).await;
     let latest = page.replace("1.0.0", "latest");
     every_node_shows(&cluster, &latest, "Heavy.").await;
@@ -161,8 +159,7 @@ async fn removed_documentation_is_missing(cluster: &Cluster, alice: &Client) {
     alice.delete(path).await.expect_ok("removing documentation");
     let removal = json!({"reason": "It contained a key."}).to_string();
     let (admin, version) = (cluster.admin(), "/api/v1/crates/big-anvils/1.0.0");
-    let removed = admin.send(Method::DELETE, version, Some(removal.into()));
-    removed.await.expect_ok("removing a version");
+    admin.send(Method::DELETE, version, Some(removal.into())).await.expect_ok("removing a version");
     for place in 0..cluster.nodes.len() {
         for version in ["1.0.0", "1.1.0", "latest"] {
             let page = format!("/docs/big-anvils/{version}/big_anvils/struct.Anvil.html");

@@ -46,7 +46,7 @@ async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
     not_ready(&ground, "disk").await;
     let full = ground.cluster.nodes[1].client(ground.publisher.token());
     let refused = full.publish(&Package::new("no-room", "1.0.0")).await;
-    assert_eq!(refused.status, 503, "{}", refused.text());
+    refused.expect_status(503);
     assert!(refused.detail().contains("disk"), "{}", refused.detail());
     workload.progress(40).await;
     let read = full.get("/index/config.json").await;

@@ -107,7 +107,7 @@ async fn publish_and_look(publisher: &Client, leaving: &Client, n: usize, versio
             Ok(shown) if shown.status == 200 => {
                 assert_eq!(shown.text().lines().count(), *versions, "an older file");
             }
-            Ok(refused) => assert_eq!(refused.status, 503, "{}", refused.text()),
+            Ok(refused) => refused.expect_status(503),
             Err(_) => return,
         }
     }

@@ -150,8 +150,7 @@ async fn stand_still(ground: &Ground, round: usize, pause: Duration) {
     });
     let published = publishing.await.expect("a publish ends without a panic");
     if acknowledged {
-        let published = published.expect("it was answered");
-        assert_eq!(published.status, 200, "{}", published.text());
+        published.expect("it was answered").expect_status(200);
         let changed = changed.map(|answer| answer.status);
         assert!(
             !matches!(changed, Ok(200)),

@@ -126,7 +126,7 @@ async fn a_node_without_the_store_affects_only_its_own_requests() {
     let other = ground.cluster.nodes[(leader + 1) % 3].client(token);
     let package = Package::new("elsewhere", "1.0.0");
     let refused = cut_off.publish(&package).await;
-    assert_eq!(refused.status, 503, "{}", refused.text());
+    refused.expect_status(503);
     assert!(refused.detail().contains("tarball"), "{}", refused.detail());
     other.publish(&package).await.expect_ok("elsewhere");
     assert_eq!(cut_off.index_lines("elsewhere").await.len(), 1);

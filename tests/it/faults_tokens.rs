@@ -61,13 +61,12 @@ async fn revoke_while_in_use(ground: &Ground, id: &str, token: &str, round: usiz
     let mut clients = Vec::new();
     for (place, node) in ground.cluster.nodes.iter().enumerate() {
         let client = node.client(token);
-        assert_eq!(client.get(PATH).await.status, 200);
+        client.get(PATH).await.expect_status(200);
         let krate = format!("by-token-{round}-{place}");
         clients.push(tokio::spawn(use_until(client, krate, stopped.clone())));
     }
     let asked_at = Instant::now();
-    let revoked = ground.cluster.admin().delete(&format!("/api/v1/tokens/{id}")).await;
-    assert!(revoked.status < 300, "{}", revoked.text());
+    ground.cluster.admin().delete(&format!("/api/v1/tokens/{id}")).await.expect_success();
     let acknowledged = Instant::now();
     tokio::time::sleep_until((acknowledged + Duration::from_millis(1500)).into()).await;
     let _ = stop.send(true);
@@ -124,7 +123,7 @@ async fn cut_off(ground: &mut Ground, lone: usize, id: &str, token: &str) -> Dur
     let others: Vec<_> = (0..3).filter(|place| *place != lone).collect();
     let client = ground.cluster.nodes[lone].client(token);
     let network = |place: usize| ground.cluster.nodes[place].network();
-    assert_eq!(client.get(PATH).await.status, 200);
+    client.get(PATH).await.expect_status(200);
     let cut = Cut::between(&[network(lone)], &[network(others[0]), network(others[1])]);
     let began = Instant::now();
     let outside = ground.cluster.admin_at(others[0]);

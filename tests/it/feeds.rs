@@ -56,17 +56,15 @@ async fn feeds_show_what_the_reader_may_see() {
     // Limits apply to everyone else, too. The IDs of changes stay the same, so readers do not show them again.
     let anyone = bob.with_token(NO_TOKEN);
     assert_eq!(anyone.get(FEED).await.text(), before);
-    assert_eq!(anyone.get("/feed.atom?package=alices").await.status, 404);
+    anyone.get("/feed.atom?package=alices").await.expect_status(404);
     assert!(titles(&alice, FEED).await.contains(&hidden.to_owned()));
 }
 
 /// Publishes a hidden crate of alice's, a crate of bob's with all kinds of changes, an artifact with three files, and an image.
 async fn publish_all(admin: &Client, alice: &Client, bob: &Client) {
-    let hidden = alice.publish(&Package::new("alices", "1.0.0")).await;
-    hidden.expect_ok("a crate that is hidden next");
+    alice.publish(&Package::new("alices", "1.0.0")).await.expect_ok("a crate that is hidden next");
     let readers = Some(Bytes::from_static(br#"{"readers": []}"#));
-    let limited = admin.send(Method::PUT, "/api/v1/limits/alices", readers);
-    limited.await.expect_ok("a reading limit");
+    admin.send(Method::PUT, "/api/v1/limits/alices", readers).await.expect_ok("a reading limit");
     for version in ["1.0.0", "1.1.0"] {
         let package = Package::new("Big-Anvils", version).description("Iron & <steel>");
         bob.publish(&package).await.expect_ok(version);
@@ -80,8 +78,7 @@ async fn publish_all(admin: &Client, alice: &Client, bob: &Client) {
     ] {
         client.send(method, &path, body).await.expect_ok(&path);
     }
-    let published = admin.publish_sample("maven", "kit").await;
-    assert!(published.status < 300, "{}", published.text());
+    admin.publish_sample("maven", "kit").await.expect_success();
     // Builds cannot use an artifact that only has a description.
     let incomplete = titles(admin, FEED).await;
     assert!(!incomplete.iter().any(|title| title.starts_with("maven:")));
@@ -93,8 +90,7 @@ async fn publish_all(admin: &Client, alice: &Client, bob: &Client) {
         ("2.0/kit-2.0.pom", Bytes::from(pom)),
     ] {
         let path = format!("/maven/com/acme/kit/{path}");
-        let added = admin.send(Method::PUT, &path, Some(content)).await;
-        assert!(added.status < 300, "{}", added.text());
+        admin.send(Method::PUT, &path, Some(content)).await.expect_success();
     }
     let shown = admin.get("/api/v1/packages?q=format:maven").await.json();
     assert_eq!(shown["packages"][0]["newest_version"], "1.0");
@@ -116,7 +112,7 @@ async fn titles(client: &Client, path: &str) -> Vec<String> {
 async fn readers_sign_in(cluster: &Cluster, bob: &Client) {
     let anyone = bob.with_token(NO_TOKEN);
     let challenge = |answer: &Answer| {
-        assert_eq!(answer.status, 401, "{}", answer.text());
+        answer.expect_status(401);
         let challenge = answer.header("www-authenticate").unwrap_or_default();
         challenge.split(' ').next().unwrap_or_default().to_owned()
     };
@@ -146,10 +142,8 @@ async fn unchanged_feeds_are_not_sent(admin: &Client, bob: &Client) {
     // The first event is not about packages, and the second is about one that bob cannot see.
     admin.publisher("carol").await;
     assert_eq!(again().await, 304);
-    let hidden = admin.publish(&Package::new("alices", "1.1.0")).await;
-    hidden.expect_ok("a hidden version");
+    admin.publish(&Package::new("alices", "1.1.0")).await.expect_ok("a hidden version");
     assert_eq!(again().await, 304);
-    let visible = bob.publish(&Package::new("Big-Anvils", "1.2.0")).await;
-    visible.expect_ok("a visible version");
+    bob.publish(&Package::new("Big-Anvils", "1.2.0")).await.expect_ok("a visible version");
     assert_eq!(again().await, 200);
 }

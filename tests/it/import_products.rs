@@ -39,8 +39,7 @@ async fn the_free_artifactory_is_listed_without_sorting() {
     let stage = Stage::start(Product::Artifactory, &[]).await;
     stage.old.use_free_edition();
     stage.import(&["--repository", "maven"]).await.expect(true, &[]);
-    let jar = stage.cluster.admin().get(&format!("/maven/{JAR}")).await;
-    jar.expect_ok("the archive");
+    stage.cluster.admin().get(&format!("/maven/{JAR}")).await.expect_ok("the archive");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -125,8 +124,7 @@ async fn everything_moves(stage: &Stage) {
     assert!(npm.to_string().contains("use 1.0"), "{npm}");
     let python = stage.package("pypi:acme-kit").await.to_string();
     assert!(python.contains("yanked") && python.contains("leaks sockets"), "{python}");
-    let cached = stage.cluster.admin().get("/npm/@acme%2fcached").await;
-    assert_eq!(cached.status, 404);
+    stage.cluster.admin().get("/npm/@acme%2fcached").await.expect_status(404);
 }
 
 async fn groups_choose_and_order_repositories(stage: &Stage) {

@@ -30,8 +30,7 @@ async fn a_workspace_is_published_completely_or_not_at_all() {
     // An earlier attempt with cargo has ended after the first crate.
     let first = ["publish", "--registry", "mine", "--no-verify", "-p", "part-1"];
     cargo.ok(&root, &first).await;
-    let taken = bob.publish(&Package::new("part-5", "0.0.1")).await;
-    taken.expect_ok("a crate of someone else");
+    bob.publish(&Package::new("part-5", "0.0.1")).await.expect_ok("a crate of someone else");
     let refused = publish(&cluster, &cargo, &root, alice.token(), &[]).await;
     assert!(!refused.success, "{}", refused.stdout);
     refused.says(&["Nothing was published.\n  part-5 0.1.0: the crate `part-5` is owned by bob"]);
@@ -44,8 +43,7 @@ async fn a_workspace_is_published_completely_or_not_at_all() {
 
     let owners = Bytes::from(json!({"users": ["alice"]}).to_string());
     let path = "/api/v1/crates/part-5/owners";
-    let added = bob.send(Method::PUT, path, Some(owners)).await;
-    added.expect_ok("another owner");
+    bob.send(Method::PUT, path, Some(owners)).await.expect_ok("another owner");
     let dry_run = [quick, &["--dry-run", "-p", "part-2"]].concat();
     // Without another token, it uses the one that cargo has.
     let checked = publish(&cluster, &cargo, &root, "", &dry_run).await;
@@ -138,8 +136,7 @@ async fn all_rejections_are_reported() {
     let cluster = Setup::nodes(1).start().await;
     let (alice, bob) = publishers(&cluster).await;
     for name in ["bolts", "gears"] {
-        let published = bob.publish(&Package::new(name, "1.0.0")).await;
-        published.expect_ok(name);
+        bob.publish(&Package::new(name, "1.0.0")).await.expect_ok(name);
     }
     let index = cluster.index();
     let packages = [
@@ -149,7 +146,7 @@ async fn all_rejections_are_reported() {
         Package::new("tools", "1.0.0").depends_on("nowhere", "1", &index),
     ];
     let refused = release(&alice, &packages).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    refused.expect_status(403);
     let detail = refused.detail();
     let lines: Vec<&str> = detail.lines().collect();
     let reasons = [
@@ -176,7 +173,7 @@ async fn all_rejections_are_reported() {
 
     let invalid = [Package::new("std", "1.0.0"), packages[0].clone()];
     let refused = release(&alice, &invalid).await;
-    assert_eq!(refused.status, 400, "{}", refused.text());
+    refused.expect_status(400);
     let detail = refused.detail();
     assert!(detail.starts_with("std 1.0.0: the crate name `std` is reserved"), "{detail}");
     assert!(alice.index_lines("anvils").await.is_empty());
@@ -249,8 +246,7 @@ pub(crate) async fn an_interrupted_release_is_complete_or_missing(
         [0, packages.len()].contains(&published.len()),
         "only a part of the release is published: {published:?}"
     );
-    let repeated = release(&admin, &packages).await;
-    repeated.expect_ok("the repeated request");
+    release(&admin, &packages).await.expect_ok("the repeated request");
     for package in &packages {
         let lines = admin.index_lines(&package.name).await;
         assert_eq!(lines.len(), 1, "{lines:?}");

@@ -159,7 +159,7 @@ async fn only_failed_storage_ends_a_node_and_not_a_failed_snapshot_on_one_node()
     let snapshots = cluster.nodes[0].directory.join("snapshots");
     in_the_way(&snapshots);
     let failed = snapshot().await;
-    assert_eq!(failed.status, 409, "{}", failed.text());
+    failed.expect_status(409);
     let detail = failed.detail();
     assert!(detail.contains("cannot create a snapshot: "), "{detail}");
     let package = Package::new("still-alive", "1.0.0");
@@ -176,7 +176,7 @@ async fn only_failed_storage_ends_a_node_and_not_a_failed_snapshot_on_one_node()
     .await;
     in_the_way(&cluster.nodes[0].directory.join("state/gen-000001"));
     // RocksDB cannot write the state to disk, so it accepts no more changes.
-    assert_eq!(snapshot().await.status, 409);
+    snapshot().await.expect_status(409);
     let asking = tokio::spawn(async move {
         let path = "/api/v1/crates/still-alive/1.0.0/yank";
         let _ = admin.try_send(reqwest::Method::DELETE, path, None, &[]).await;

@@ -77,6 +77,6 @@ async fn a_login_lasts_until_the_logout_and_only_for_its_url() {
     let logout = format!("CRATEKEEPER_SERVER={other_url} cratekeeper logout");
     run(&logout, true, "The token is revoked").await;
     let weak = fs::read_to_string(home.join("weak")).expect("it was written");
-    assert_eq!(admin.with_token(weak.trim()).get("/api/v1/crates").await.status, 401);
+    admin.with_token(weak.trim()).get("/api/v1/crates").await.expect_status(401);
     run("cratekeeper logout", true, "You are not logged in").await;
 }

@@ -81,7 +81,7 @@ async fn a_failed_download_is_shown(cluster: &Cluster, pypi: &PypiUpstream) {
     let (admin, wheel) = (cluster.admin(), Wheel::new("six", "1.0"));
     pypi.add(&wheel);
     let path = public_python::file_path(&admin, &wheel).await;
-    assert_eq!(admin.get(&path).await.status, 502);
+    admin.get(&path).await.expect_status(502);
 
     let listing = cluster.tool(&["upstream", "list"]).output().await;
     let warnings = Outcome::from(listing.expect("the binary starts")).stderr;
@@ -96,7 +96,7 @@ async fn a_failed_download_is_shown(cluster: &Cluster, pypi: &PypiUpstream) {
 }
 
 async fn a_refused_guess_of_go_blames_no_token(admin: &Client, go: &GoUpstream) {
-    assert_eq!(admin.get("/go/example.org/absent/@v/list").await.status, 404);
+    admin.get("/go/example.org/absent/@v/list").await.expect_status(404);
     assert_eq!(state(admin, "go").await["last_failure"], Value::Null);
 
     go.files.reply("/example.org/@v/list", Reply::status(403));
@@ -161,7 +161,7 @@ async fn one_command_shows_everything(cluster: &Cluster, npm: &NpmUpstream) {
         {"name": "only Python", "deny": {"package": "pypi:left-*"}},
     ]);
     admin.set_rules(rules).await;
-    assert_eq!(admin.get(&npm_tarball_path(&package)).await.status, 403);
+    admin.get(&npm_tarball_path(&package)).await.expect_status(403);
 
     let shown = cluster.command(&["upstream", "show", "npm"]).await;
     for part in [

@@ -23,7 +23,7 @@ async fn the_index_works_while_the_object_store_is_down() {
     let late = Package::new("in-the-storm", "1.0.0");
     for _ in 0..3 {
         let answer = publisher.publish(&late).await;
-        assert_eq!(answer.status, 503, "{}", answer.text());
+        answer.expect_status(503);
         let detail = answer.detail();
         assert!(detail.contains("tarball"), "the sentence names what is away: {detail}");
     }
@@ -32,8 +32,7 @@ async fn the_index_works_while_the_object_store_is_down() {
         assert_eq!(client.index_lines("before-the-storm").await.len(), 1);
         assert!(client.index_lines("in-the-storm").await.is_empty());
         assert_eq!(client.sequence().await, sequence);
-        let download = client.download("before-the-storm", "1.0.0").await;
-        assert_eq!(download.status, 503, "{}", download.text());
+        client.download("before-the-storm", "1.0.0").await.expect_status(503);
     }
 
     s3.restart().await;

@@ -58,8 +58,7 @@ async fn get(url: &str, headers: &[(&str, &str)]) -> Answer {
 
 async fn assert_reads(client: &Client, name: &str, status: u16) {
     for path in MANAGED_FORMATS.iter().flat_map(|format| paths(format, name)) {
-        let answer = client.get(&path).await;
-        assert_eq!(answer.status, status, "{path}: {}", answer.text());
+        client.get(&path).await.expect_status(status);
     }
 }
 
@@ -67,8 +66,7 @@ async fn assert_reads(client: &Client, name: &str, status: u16) {
 async fn publish_all(cluster: &Cluster, name: &str) {
     let client = nexus(cluster, &cluster.admin_token);
     for format in MANAGED_FORMATS {
-        let answer = client.publish_sample(format, name).await;
-        assert!(answer.status < 300, "{format}: {}", answer.text());
+        client.publish_sample(format, name).await.expect_success();
     }
 }
 
@@ -106,7 +104,7 @@ async fn unknown_tokens_count_as_no_token(cluster: &Cluster) {
     }
     assert_reads(&nexus(cluster, "Bearer ck_mistyped"), "kit", 401).await;
     let at_new_address = cluster.admin().with_token("Bearer NpmToken.1");
-    assert_eq!(at_new_address.get("/npm/@acme/kit").await.status, 401);
+    at_new_address.get("/npm/@acme/kit").await.expect_status(401);
 }
 
 /// pnpm refuses a lock file with another URL than the document.
@@ -139,8 +137,7 @@ async fn documents_spell_tarballs_as_the_old_product(cluster: &Cluster) {
 /// Gitea writes the name of a tarball in lower case.
 async fn versions_keep_their_capital_letters(cluster: &Cluster) {
     let package = NpmPackage::new("@acme/next", "1.0.0-RC1");
-    let published = cluster.admin().publish(&package).await;
-    published.expect_ok("publish");
+    cluster.admin().publish(&package).await.expect_ok("publish");
     let registry = format!("{}/api/packages/acme/npm", url(cluster, "git"));
     let locked = format!("{registry}/%40acme%2Fnext/-/1.0.0-RC1/next-1.0.0-rc1.tgz");
     let version = get(&format!("{registry}/@acme/next/1.0.0-RC1"), &[]).await;

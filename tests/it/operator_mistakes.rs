@@ -11,8 +11,7 @@ use cratekeeper_tests::{Cluster, Package, S3Server, Scratch, Setup, wait_for, wa
 const STEP_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) async fn publish(cluster: &Cluster, place: usize, name: &str, version: &str) {
-    let answer = cluster.admin_at(place).publish(&Package::new(name, version)).await;
-    answer.expect_ok("a publish");
+    cluster.admin_at(place).publish(&Package::new(name, version)).await.expect_ok("a publish");
 }
 
 pub(crate) async fn versions(cluster: &Cluster, place: usize, name: &str) -> usize {
@@ -132,8 +131,7 @@ async fn a_node_without_the_share_accepts_no_tarballs() {
     let mount = unmount_store(&mut cluster, 1);
     cluster.nodes[1].start();
     wait_reason(&cluster, 1, &["Is the share mounted?"]).await;
-    let refused = cluster.admin_at(1).publish(&Package::new("kept", "1.1.0")).await;
-    assert_eq!(refused.status, 503, "{}", refused.text());
+    cluster.admin_at(1).publish(&Package::new("kept", "1.1.0")).await.expect_status(503);
 
     mount_store(&cluster, &mount);
     cluster.nodes[1].wait_ready().await;
@@ -144,8 +142,7 @@ async fn a_node_without_the_share_accepts_no_tarballs() {
     // The share disappears while the node runs. An earlier start has left files in the mount point.
     fs::remove_file(&mount).expect("the link can go");
     fs::create_dir_all(mount.join("incoming")).expect("the test's directory is writable");
-    let refused = cluster.admin_at(1).publish(&Package::new("kept", "1.2.0")).await;
-    assert_eq!(refused.status, 503, "{}", refused.text());
+    cluster.admin_at(1).publish(&Package::new("kept", "1.2.0")).await.expect_status(503);
     fs::remove_dir_all(&mount).expect("the mount point can go");
     a_node_serves_the_index_until_its_share_is_there(&mut cluster, &mount).await;
     a_node_serves_the_index_while_its_store_hangs(&mut cluster, &mount).await;
@@ -158,10 +155,9 @@ async fn a_node_serves_the_index_until_its_share_is_there(cluster: &mut Cluster,
     symlink(&share, mount).expect("links");
     cluster.nodes[1].start_and_wait().await;
     assert_eq!(versions(cluster, 1, "kept").await, 2);
-    let refused = cluster.admin_at(1).publish(&Package::new("kept", "1.2.0")).await;
-    assert_eq!(refused.status, 503, "{}", refused.text());
+    cluster.admin_at(1).publish(&Package::new("kept", "1.2.0")).await.expect_status(503);
     let why = cluster.nodes[1].ops_client().get("/readyz/write").await;
-    assert_eq!(why.status, 503, "{}", why.text());
+    why.expect_status(503);
     assert!(why.text().contains("is the volume mounted?"), "{}", why.text());
 
     symlink(cluster.store(), &share).expect("links");
@@ -278,14 +274,12 @@ async fn a_node_left_by_a_lost_majority_serves_what_it_has() {
     cluster.nodes[0].start();
     cluster.nodes[0].wait_ready().await;
     assert_eq!(versions(&cluster, 0, "kept").await, 1);
-    let tarball = cluster.admin_at(0).download("kept", "1.0.0").await;
-    tarball.expect_ok("a tarball");
-    let unknown = cluster.admin_at(0).get("/index/un/kn/unknown").await;
-    assert_eq!(unknown.status, 503, "{}", unknown.text());
+    cluster.admin_at(0).download("kept", "1.0.0").await.expect_ok("a tarball");
+    cluster.admin_at(0).get("/index/un/kn/unknown").await.expect_status(503);
 
     let lost = "2 of 3 voters have lost their data";
     let probe = cluster.nodes[0].ops_client().get("/readyz/write").await;
-    assert_eq!(probe.status, 503);
+    probe.expect_status(503);
     assert!(probe.text().contains(lost), "{}", probe.text());
     let status = cluster.admin_at(0).cluster().await;
     let problem = status["problem"].as_str().unwrap_or_default();

@@ -35,8 +35,7 @@ async fn index_paths_of_other_clients_lead_to_the_same_file() {
         let stranger = client.with_token(NO_TOKEN).get(&other).await;
         assert_eq!(stranger.status, 401, "{other}: {}", stranger.text());
     }
-    let missing = client.get("/index/3/ab/abd").await;
-    assert_eq!(missing.status, 404, "{}", missing.text());
+    client.get("/index/3/ab/abd").await.expect_status(404);
 
     // Some bots send their token in this form.
     let bot = client.with_token(&format!("Token {}", client.token()));
@@ -49,18 +48,18 @@ async fn every_client_learns_why_it_is_refused() {
     let visitor = Visitor::new(&cluster.public_url);
     for (path, status) in [("/crates/%FF", 400), ("/nowhere", 404), ("/search/", 200)] {
         let page = visitor.get(path).await;
-        assert_eq!(page.status, status, "{path}: {}", page.text());
+        page.expect_status(status);
         assert!(page.text().starts_with("<!DOCTYPE html>"), "{path}");
     }
     // cargo requests these if `/index/` is missing in the index URL.
     let index = format!("write `sparse+{}/index/`", cluster.public_url);
     for (path, status) in [("/config.json", 400), ("/info/refs", 200)] {
         let advice = cluster.admin().get(path).await;
-        assert_eq!(advice.status, status, "{path}: {}", advice.text());
+        advice.expect_status(status);
         assert!(advice.text().contains(&index), "{}", advice.text());
     }
     let wrong = visitor.submit("/search", &[]).await;
-    assert_eq!(wrong.status, 405);
+    wrong.expect_status(405);
     assert_eq!(wrong.header("allow"), Some("GET,HEAD"));
     assert!(wrong.text().starts_with("<!DOCTYPE html>"));
 
@@ -233,8 +232,7 @@ async fn only_yanked(client: &Client) {
     let repository = "repository = \"https://git.example.com/yanked\"";
     let package = Package::new("yanked", "1.0.0").package_lines(repository);
     publish(client, package).await;
-    let yanked = client.delete("/api/v1/crates/yanked/1.0.0/yank").await;
-    yanked.expect_ok("a yank");
+    client.delete("/api/v1/crates/yanked/1.0.0/yank").await.expect_ok("a yank");
     let krate = krate(client, "yanked").await;
     has(
         &krate,

@@ -133,22 +133,18 @@ async fn pages_and_api_agree() {
 
 async fn changes_and_errors_agree(visitor: &Visitor, admin: &Client) {
     let form = [("yank", "1.9.0")];
-    let yanked = visitor.submit("/crates/anvils/versions", &form).await;
-    assert_eq!(yanked.status, 303, "{}", yanked.text());
+    visitor.submit("/crates/anvils/versions", &form).await.expect_status(303);
     let version = admin.get("/api/v1/crates/anvils/1.9.0").await.json();
     assert_eq!(version["yanked"], true);
     let unyank = "/api/v1/crates/anvils/1.9.0/unyank";
-    let unyanked = admin.send(Method::PUT, unyank, None).await;
-    unyanked.expect_ok("an unyank");
+    admin.send(Method::PUT, unyank, None).await.expect_ok("an unyank");
     let page = visitor.get("/crates/anvils/1.9.0").await.text();
     assert!(!page.contains("yanked"), "{page}");
 
     let removal = [("remove", "1.0.0"), ("reason", "a secret")];
     let iron = "/crates/iron/1.0.0";
-    let of_another_form = visitor.submit(iron, &removal[1..]).await;
-    assert_eq!(of_another_form.status, 400, "{}", of_another_form.text());
-    let removed = visitor.submit(iron, &removal).await;
-    assert_eq!(removed.status, 303, "{}", removed.text());
+    visitor.submit(iron, &removal[1..]).await.expect_status(400);
+    visitor.submit(iron, &removal).await.expect_status(303);
     let page = visitor.get(iron).await.expect_ok(iron).text();
     let reason = "removed version 1.0.0, so it cannot be downloaded. Reason: a secret";
     assert!(page.contains(reason), "{page}");
@@ -187,8 +183,7 @@ async fn pages_work_without_a_majority() {
     let setup = Setup::nodes(2).set("registry.token_trust_seconds", 3);
     let mut cluster = setup.quick_elections().start().await;
     let alice = cluster.admin().publisher("alice").await;
-    let published = alice.publish(&Package::new("anvils", "1.0.0")).await;
-    published.expect_ok("a crate");
+    alice.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let anyone = admin.with_token(NO_TOKEN);
     let banner = "This node has no contact with a majority";
@@ -209,11 +204,9 @@ async fn pages_work_without_a_majority() {
     .await;
     // The token may have been revoked meanwhile, so it opens nothing else.
     for path in ["/me", "/admin/history"] {
-        let page = admin.get(path).await;
-        assert_eq!(page.status, 503, "{path}: {}", page.text());
+        admin.get(path).await.expect_status(503);
     }
-    let form = admin.submit("/me/tokens", &[("name", "ci")]).await;
-    assert_eq!(form.status, 503, "{}", form.text());
+    admin.submit("/me/tokens", &[("name", "ci")]).await.expect_status(503);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -91,14 +91,12 @@ async fn cargo_resolves_as_of_a_moment() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     let publish = async |version| {
-        let published = admin.publish(&Package::new("anvils", version)).await;
-        published.expect_ok(version);
+        admin.publish(&Package::new("anvils", version)).await.expect_ok(version);
     };
     publish("1.0.0").await;
     let moment = last_change(&admin).await;
     publish("1.1.0").await;
-    let yanked = admin.delete("/api/v1/crates/anvils/1.0.0/yank").await;
-    yanked.expect_ok("a yank");
+    admin.delete("/api/v1/crates/anvils/1.0.0/yank").await.expect_ok("a yank");
 
     let cargo = cluster.cargo("alice");
     let needs = "anvils = { version = \"1\", registry = \"mine\" }";
@@ -139,32 +137,28 @@ async fn past_indexes_protect_like_the_current_one() {
     past_files_omit_removed_versions(&cluster).await;
 
     let (alice, bob) = (admin.publisher("alice").await, admin.publisher("bob").await);
-    let published = alice.publish(&Package::new("secret", "1.0.0")).await;
-    published.expect_ok("a crate");
+    alice.publish(&Package::new("secret", "1.0.0")).await.expect_ok("a crate");
     let moment = last_change(&admin).await;
     let secret = file_path(&at(&moment), "secret");
     assert!(text(&bob, &secret).await.contains("1.0.0"));
     let readers = Bytes::from_static(br#"{"readers": ["alice"]}"#);
-    let limited = admin.send(Method::PUT, "/api/v1/limits/secret", Some(readers));
-    limited.await.expect_ok("a limit");
-    assert_eq!(bob.get(&secret).await.status, 404);
+    admin.send(Method::PUT, "/api/v1/limits/secret", Some(readers)).await.expect_ok("a limit");
+    bob.get(&secret).await.expect_status(404);
     assert!(text(&alice, &secret).await.contains("1.0.0"));
 
     let (id, token) = admin.create_token("bob", &json!({"name": "x", "scopes": ["read"]})).await;
     let reader = admin.with_token(&token);
     let config = format!("{}/index/config.json", at(&moment));
     reader.get(&config).await.expect_ok("the configuration");
-    let revoked = admin.delete(&format!("/api/v1/tokens/{id}")).await;
-    revoked.expect_ok("a revocation");
+    admin.delete(&format!("/api/v1/tokens/{id}")).await.expect_ok("a revocation");
     for path in [&config, &secret] {
-        assert_eq!(reader.get(path).await.status, 401, "{path}");
+        reader.get(path).await.expect_status(401);
     }
 
     let rule =
         json!({"rule": [{"name": "broken", "deny": {"crate": "mirrored", "version": "=1.0.0"}}]});
     let body = Some(Bytes::from(rule.to_string()));
-    let changed = admin.send(Method::PUT, "/api/v1/policy", body).await;
-    changed.expect_ok("a policy");
+    admin.send(Method::PUT, "/api/v1/policy", body).await.expect_ok("a policy");
     let mirror =
         |moment: &str| file_path(&format!("{}/upstream/crates-io", at(moment)), "mirrored");
     let file = text(&admin, &mirror("2021-12-31")).await;
@@ -173,7 +167,7 @@ async fn past_indexes_protect_like_the_current_one() {
     assert_eq!(text(&admin, &mirror("2019-12-31")).await, "");
 
     let future = admin.get("/at/2999-01-01/index/config.json").await;
-    assert_eq!(future.status, 400);
+    future.expect_status(400);
     assert!(future.detail().contains("`2999-01-01` is not over yet"));
 }
 
@@ -183,11 +177,9 @@ fn parsed(line: &str) -> Value {
 
 pub(crate) async fn past_files_have_the_yanks_of_their_time(cluster: &Cluster) {
     let admin = cluster.admin();
-    let published = admin.publish(&Package::new("springs", "1.0.0")).await;
-    published.expect_ok("a crate");
+    admin.publish(&Package::new("springs", "1.0.0")).await.expect_ok("a crate");
     let before = last_change(&admin).await;
-    let yanked = admin.delete("/api/v1/crates/springs/1.0.0/yank").await;
-    yanked.expect_ok("a yank");
+    admin.delete("/api/v1/crates/springs/1.0.0/yank").await.expect_ok("a yank");
     let after = last_change(&admin).await;
     for (moment, expected) in [(before, false), (after, true)] {
         let file = text(&admin, &file_path(&at(&moment), "springs")).await;
@@ -198,14 +190,12 @@ pub(crate) async fn past_files_have_the_yanks_of_their_time(cluster: &Cluster) {
 pub(crate) async fn past_files_omit_removed_versions(cluster: &Cluster) {
     let admin = cluster.admin();
     for version in ["1.0.0", "1.1.0"] {
-        let published = admin.publish(&Package::new("cogs", version)).await;
-        published.expect_ok(version);
+        admin.publish(&Package::new("cogs", version)).await.expect_ok(version);
     }
     let moment = last_change(&admin).await;
     let reason = Bytes::from_static(br#"{"reason": "It contained a key."}"#);
     let path = "/api/v1/crates/cogs/1.0.0";
-    let removed = admin.send(Method::DELETE, path, Some(reason)).await;
-    removed.expect_ok("a removal");
+    admin.send(Method::DELETE, path, Some(reason)).await.expect_ok("a removal");
     let file = text(&admin, &file_path(&at(&moment), "cogs")).await;
     assert!(file.contains("1.1.0"), "{file}");
     assert!(!file.contains("1.0.0"), "the removed version is there: {file}");

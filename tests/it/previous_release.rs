@@ -91,8 +91,7 @@ async fn run(program: &Path, cluster: &Cluster, arguments: &[&str]) -> String {
 /// Publishes a package with this name in each format.
 async fn publish_everywhere(admin: &Client, formats: &[&str], name: &str) {
     for format in formats {
-        let answer = admin.publish_sample(format, name).await;
-        assert!(answer.status < 300, "{format}: {}", answer.text());
+        admin.publish_sample(format, name).await.expect_success();
     }
     admin.must_publish(name, "1.0.0").await;
     admin.image(IMAGE).push(name, &small_image(1)).await;
@@ -173,9 +172,9 @@ async fn an_upgrade_keeps_owners_read_permissions_and_revocations(old: &Release)
 
     alice.must_publish("anvils", "1.1.0").await;
     let update = Package::new("anvils", "2.0.0");
-    assert_eq!(bob.publish(&update).await.status, 403);
-    assert_eq!(alice.download("secret", "1.0.0").await.status, 200);
-    assert_eq!(bob.download("secret", "1.0.0").await.status, 404);
+    bob.publish(&update).await.expect_status(403);
+    alice.download("secret", "1.0.0").await.expect_status(200);
+    bob.download("secret", "1.0.0").await.expect_status(404);
     let refused = admin.with_token(&token).download("secret", "1.0.0").await;
     assert!([401, 403].contains(&refused.status), "{}", refused.text());
 }

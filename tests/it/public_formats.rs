@@ -54,8 +54,7 @@ async fn hidden_packages_stay_missing_while_the_upstream_is_down() {
 /// No namespace contains them.
 async fn publish_hidden_packages(admin: &Client) {
     deploy(admin, "org.shop:secret:1.0", &[]).await;
-    let published = admin.publish(&TestPackage::new("go:example.org/secret", "1.0.0")).await;
-    assert_eq!(published.status, 201, "{}", published.text());
+    admin.publish(&TestPackage::new("go:example.org/secret", "1.0.0")).await.expect_status(201);
     for id in ["maven:org.shop:secret", "go:example.org%2Fsecret"] {
         let (limit, readers) = (format!("/api/v1/limits/{id}"), json!({"readers": []}));
         admin.put_json(&limit, &readers).await.expect_ok(id);
@@ -65,8 +64,7 @@ async fn publish_hidden_packages(admin: &Client) {
 async fn paths_above_namespaces_stay_here(cluster: &Cluster, go: &GoUpstream) {
     let claim = ["namespace", "claim", "go:example.net/plans/next"];
     cluster.command(&claim).await;
-    let answer = cluster.admin().get("/go/example.net/!plans/@v/list").await;
-    assert_eq!(answer.status, 404);
+    cluster.admin().get("/go/example.net/!plans/@v/list").await.expect_status(404);
     assert!(!go.files.has_seen("plans"));
 }
 
@@ -88,7 +86,7 @@ async fn rules_know_the_same_on_all_nodes_and_after_a_restore() {
     admin.set_rules(json!([rule])).await;
     cluster.wait_converged().await;
     for client in &clients {
-        assert_eq!(get(client, &young, ".jar").await.status, 403);
+        get(client, &young, ".jar").await.expect_status(403);
     }
 
     let rule = json!({"name": "new", "deny": {"new_package": "30d"}});
@@ -99,8 +97,7 @@ async fn rules_know_the_same_on_all_nodes_and_after_a_restore() {
     fs::rename(documents, cluster.scratch.path().join("lost")).expect("the store is writable");
     cluster.nodes[2].start_and_wait().await;
     cluster.wait_converged().await;
-    let answer = get(&clients[2], &young, ".jar").await;
-    answer.expect_ok("a young version of an old package");
+    get(&clients[2], &young, ".jar").await.expect_ok("a young version of an old package");
 
     the_first_download_knows_the_license(&cluster, &upstream).await;
 }

@@ -36,7 +36,6 @@ pub(crate) async fn deploy(client: &Client, artifact: &str, dependencies: &[&str
     let empty_jar = [&b"PK\x05\x06"[..], &[0; 18]].concat();
     for (ending, content) in [(".jar", empty_jar), (".pom", pom.into_bytes())] {
         let address = path(artifact, ending);
-        let answer = client.send(Method::PUT, &address, Some(content.into()));
-        assert_eq!(answer.await.status, 201, "{address}");
+        client.send(Method::PUT, &address, Some(content.into())).await.expect_status(201);
     }
 }

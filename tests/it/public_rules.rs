@@ -130,7 +130,7 @@ async fn other_spellings_are_accepted(cluster: &Cluster, go: &GoUpstream) {
     let (admin, old) = (cluster.admin(), "/go/example.net/old/@v/v2.0.0+incompatible.mod");
     go.publish("example.net/old", "v2.0.0+incompatible", &[]);
     deny("go/example.net/old@v2.0.0").await;
-    assert_eq!(admin.get(old).await.status, 403);
+    admin.get(old).await.expect_status(403);
     deny("maven/org.example:train@Hoxton.RELEASE").await;
     cluster.command(&["policy", "deny", "maven/org.example:train:Hoxton.RELEASE", "--undo"]).await;
     cluster.command(&["policy", "disallow", "maven/org.example:Kit:1.1.Final"]).await;
@@ -218,7 +218,7 @@ async fn commands_and_pages_find_the_digest_of_a_public_tag() {
     assert_has(&cluster.command(&["recall", tagged]).await, &["alice"]);
     let denied = cluster.command(&["policy", "deny", tagged, "--reason", "SEC-1"]).await;
     assert_has(&denied, &[&pinned]);
-    assert_eq!(alice.get(manifest).await.status, 403);
+    alice.get(manifest).await.expect_status(403);
     let explained = cluster.command(&["policy", "explain", "hub/web:1.27"]).await;
     assert_has(&explained, &["cannot be downloaded", &image.digest()]);
     let unknown = ["policy", "deny", "hub/web:edge", "--reason", "SEC-1"];

@@ -64,8 +64,7 @@ async fn limits_need_authenticated_reading() {
     node.start_and_wait().await;
 
     let limit = Bytes::from_static(br#"{"readers": []}"#);
-    let refused = registry.admin.send(Method::PUT, LIMIT, Some(limit)).await;
-    assert_eq!(refused.status, 409, "{}", refused.text());
+    registry.admin.send(Method::PUT, LIMIT, Some(limit)).await.expect_status(409);
 
     let anyone = registry.bob.with_token(NO_TOKEN);
     let public = anyone.download("anvils", "1.0.0").await;
@@ -86,7 +85,7 @@ async fn limits_need_authenticated_reading() {
     let etag = file.header("etag").expect("a file has an ETag");
     let headers = [("if-none-match", etag)];
     let again = anyone.try_send(Method::GET, path, None, &headers).await;
-    assert_eq!(again.expect("an answer").status, 304);
+    again.expect("an answer").expect_status(304);
 }
 
 /// A registry with a visible crate `anvils` and a hidden one, `alices`, that depends on it.
@@ -235,7 +234,7 @@ impl Registry {
                 let path = path.replace("alices", name);
                 let begun = Instant::now();
                 let answer = self.bob.try_send(Method::GET, &path, None, headers).await;
-                assert_eq!(answer.expect("an answer").status, 404);
+                answer.expect("an answer").expect_status(404);
                 *shortest = begun.elapsed().min(*shortest);
             }
             let [hidden, free] = shortest;
@@ -265,7 +264,7 @@ impl Registry {
 
     async fn assert_publishes_reveal_only_the_name(&self) {
         let taken = self.bob.publish(&Package::new("alices", "2.0.0")).await;
-        assert_eq!(taken.status, 409);
+        taken.expect_status(409);
         let expected = "the name `alices` is already taken; choose another one";
         assert_eq!(taken.detail(), expected);
 
@@ -274,7 +273,7 @@ impl Registry {
             package.depends_on(name, "1", &self.cluster.index())
         });
         let answers = [self.bob.publish(&hidden).await, self.bob.publish(&free).await];
-        assert_eq!(answers[0].status, 400, "{}", answers[0].text());
+        answers[0].expect_status(400);
         assert_eq!(comparable(&answers[0]), comparable(&answers[1]));
 
         // Authors are warned if a crate of this registry has the same name as a dependency on crates.io.
@@ -342,6 +341,5 @@ fn comparable(answer: &Answer) -> String {
 
 async fn change(admin: &Client, method: Method, path: &str, body: Option<Value>) {
     let body = body.map(|body| Bytes::from(body.to_string()));
-    let answer = admin.send(method, path, body).await;
-    assert!(answer.status < 300, "{path}: {}", answer.text());
+    admin.send(method, path, body).await.expect_success();
 }

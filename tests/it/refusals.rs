@@ -38,7 +38,7 @@ async fn refused(client: &Client, path: &str) -> String {
         Some(client.get(path).await).filter(|it| it.status != 503)
     })
     .await;
-    assert_eq!(answer.status, 403, "{path}: {}", answer.text());
+    answer.expect_status(403);
     answer.text()
 }
 
@@ -97,7 +97,7 @@ async fn each_format_leads_to_its_page(cluster: &Cluster) {
 async fn callers_see_only_what_they_can_get(cluster: &Cluster, alice: &Client) {
     let admin = &cluster.admin();
     let stranger = admin.with_token(NO_TOKEN);
-    assert_eq!(stranger.get("/api/v1/refusals").await.status, 401);
+    stranger.get("/api/v1/refusals").await.expect_status(401);
     let token = json!({"name": "python", "scopes": ["read"], "crates": ["pypi:*"]});
     let (_, secret) = admin.create_token("alice", &token).await;
     let python = admin.with_token(&secret);

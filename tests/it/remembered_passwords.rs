@@ -67,14 +67,12 @@ async fn websites_cannot_use_the_password_of_a_visitor() {
 
     let client = with_password(&cluster.admin());
     for format in FORMATS {
-        let published = client.publish_sample(format, "kit").await;
-        assert!(published.status < 300, "{format}: {}", published.text());
+        client.publish_sample(format, "kit").await.expect_success();
     }
     let pom = "<project><modelVersion>4.0.0</modelVersion><groupId>com.acme</groupId><artifactId>old</artifactId><version>1.0</version></project>";
     let path = "/maven/com/acme/old/1.0/old-1.0.pom";
     let sent = client.try_send(Method::PUT, path, Some(pom.into()), OLD_MAVEN);
-    let published = sent.await.expect("an answer");
-    assert_eq!(published.status, 201, "{}", published.text());
+    sent.await.expect("an answer").expect_status(201);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -84,8 +82,7 @@ async fn a_token_works_as_the_user_name_in_all_formats() {
     let client = cluster.admin().with_token(&format!("Basic {encoded}"));
 
     for format in FORMATS {
-        let published = client.publish_sample(format, "kit").await;
-        assert!(published.status < 300, "{format}: {}", published.text());
+        client.publish_sample(format, "kit").await.expect_success();
         client.get(&sample_paths(format, "kit")[0]).await.expect_ok(format);
     }
     for path in ["/index/config.json", "/v2/", "/feed.atom"] {
@@ -93,7 +90,7 @@ async fn a_token_works_as_the_user_name_in_all_formats() {
     }
 
     let from_website = client.try_send(Method::POST, "/api/v1/cluster/snapshot", None, FORMS[0]);
-    assert_eq!(from_website.await.expect("an answer").status, 403);
+    from_website.await.expect("an answer").expect_status(403);
 }
 
 /// Sends every change of the registry as another website could, with the password of an administrator.

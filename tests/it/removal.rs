@@ -116,8 +116,7 @@ async fn a_node_is_ready_again_if_the_others_fail_while_it_drains() {
     cluster.nodes[other].kill();
     drop(upload);
     let refused = timeout(STEP_TIMEOUT, removal).await.expect("it ends");
-    let refused = refused.expect("an answer");
-    assert_eq!(refused.status, 409, "{}", refused.text());
+    refused.expect("an answer").expect_status(409);
     wait_until("it is ready for writes", async || {
         cluster.nodes[place].probe("/readyz/write").await
     })
@@ -167,8 +166,7 @@ async fn assert_notices_revocation(admin: &Client, leaving: &Client) {
     let (id, token) = admin.create_token("steady", &body).await;
     let (reader, file) = (leaving.with_token(&token), "/index/la/te/late");
     reader.get(file).await.expect_ok("a read with a new token");
-    let revoked = admin.delete(&format!("/api/v1/tokens/{id}")).await;
-    revoked.expect_ok("a revocation");
+    admin.delete(&format!("/api/v1/tokens/{id}")).await.expect_ok("a revocation");
     let refused = reader.get(file).await;
     assert!(matches!(refused.status, 401 | 403), "{}", refused.text());
 }

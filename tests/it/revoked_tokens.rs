@@ -13,8 +13,7 @@ async fn a_node_that_restarts_alone_accepts_no_tokens() {
     let setup = Setup::nodes(3).set("registry.read_access", "authenticated");
     let mut cluster = setup.quick_elections().start().await;
     let admin = cluster.admin();
-    let account = admin.create_account("alice", "publisher").await;
-    assert_eq!(account.status, 200, "{}", account.text());
+    admin.create_account("alice", "publisher").await.expect_status(200);
     let body = json!({"name": "stolen", "scopes": ["read"]});
     let (id, token) = admin.create_token("alice", &body).await;
     let stolen = cluster.nodes[2].client(&token);
@@ -28,8 +27,7 @@ async fn a_node_that_restarts_alone_accepts_no_tokens() {
 
     cluster.nodes[2].kill();
     for id in [id, admin_id] {
-        let revoked = admin.delete(&format!("/api/v1/tokens/{id}")).await;
-        revoked.expect_ok("the revocation");
+        admin.delete(&format!("/api/v1/tokens/{id}")).await.expect_ok("the revocation");
     }
     cluster.nodes[0].kill();
     cluster.nodes[1].kill();
@@ -42,8 +40,7 @@ async fn a_node_that_restarts_alone_accepts_no_tokens() {
     })
     .await;
     for path in paths {
-        let answer = stolen.get(path).await;
-        assert_eq!(answer.status, 503, "{path}: {}", answer.text());
+        stolen.get(path).await.expect_status(503);
     }
     assert_no_call_succeeds(&stolen_admin).await;
 
@@ -51,8 +48,7 @@ async fn a_node_that_restarts_alone_accepts_no_tokens() {
     cluster.nodes[1].start();
     cluster.wait_voters(3).await;
     for path in paths {
-        let answer = stolen.get(path).await;
-        assert_eq!(answer.status, 401, "{path}: {}", answer.text());
+        stolen.get(path).await.expect_status(401);
     }
 }
 
@@ -95,9 +91,7 @@ async fn a_lagging_node_can_revoke_a_new_token() {
     let body = json!({"name": "mistaken", "scopes": ["publish-new"]});
     let (id, token) = admin.create_token("alice", &body).await;
     let path = format!("/api/v1/tokens/{id}");
-    let revoked = cluster.admin_at(behind).delete(&path).await;
-    revoked.expect_ok("the revocation");
+    cluster.admin_at(behind).delete(&path).await.expect_ok("the revocation");
     let package = Package::new("late", "1.0.0");
-    let refused = admin.with_token(&token).publish(&package).await;
-    assert_eq!(refused.status, 401, "{}", refused.text());
+    admin.with_token(&token).publish(&package).await.expect_status(401);
 }

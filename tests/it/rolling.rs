@@ -177,7 +177,7 @@ async fn refuses_namespaces(cluster: &Cluster, level: u32) {
         "need feature level {}, and the cluster is at level {level}",
         Feature::NAMESPACES.level
     );
-    assert_eq!(refused.status, 503, "{}", refused.text());
+    refused.expect_status(503);
     assert!(refused.detail().contains(&reason), "{}", refused.detail());
 }
 

@@ -75,11 +75,9 @@ async fn all_formats_are_results(cluster: &Cluster, alice: &Client) {
     admin.publish(&package).await.expect_ok("a package");
     let team = "/api/v1/teams/smiths";
     let groups = Some(r#"{"groups":[]}"#.into());
-    let created = admin.send(Method::PUT, team, groups).await;
-    created.expect_ok("a team");
+    admin.send(Method::PUT, team, groups).await.expect_ok("a team");
     let member = format!("{team}/members/alice");
-    let joined = admin.send(Method::PUT, &member, None).await;
-    joined.expect_ok("a member");
+    admin.send(Method::PUT, &member, None).await.expect_ok("a member");
     let visitor = Visitor::new(&cluster.public_url).with_token(alice.token());
     let open = async |path: &str| visitor.get(path).await.expect_ok(path).text();
     let page = open("/search?q=json").await;
@@ -98,8 +96,7 @@ async fn all_formats_are_results(cluster: &Cluster, alice: &Client) {
     assert_eq!(names_on(&own), ["the-json", "acme-json"]);
     let npm = open("/search?q=json+format:npm").await;
     assert_eq!(names_on(&npm), ["@acme/json"]);
-    let published = admin.publish_sample("maven", "Forge").await;
-    assert!(published.status < 300, "{}", published.text());
+    admin.publish_sample("maven", "Forge").await.expect_success();
     let capital = open("/search?q=forge").await;
     assert_eq!(names_on(&capital), ["com.acme:Forge"]);
 }
@@ -137,8 +134,7 @@ async fn a_team_lead_sees_who_uses_an_old_version() {
         alice.publish(&package).await.expect_ok(name);
     }
     let limit = Some(json!({"readers": []}).to_string().into());
-    let limited = admin.send(Method::PUT, "/api/v1/limits/secret", limit);
-    limited.await.expect_ok("a reading limit");
+    admin.send(Method::PUT, "/api/v1/limits/secret", limit).await.expect_ok("a reading limit");
 
     let visitor = Visitor::new(&cluster.public_url);
     let [alice, bob] = [&alice, &bob].map(|client| visitor.with_token(client.token()));
@@ -185,7 +181,7 @@ async fn a_badge_shows_the_current_version() {
         let etag = answer.header("etag").expect("an ETag").to_owned();
         let headers = [("if-none-match", etag.as_str())];
         let again = alice.try_send(Method::GET, badge, None, &headers).await;
-        assert_eq!(again.expect("an answer").status, 304);
+        again.expect("an answer").expect_status(304);
         assert_eq!(before.replace(etag.clone()) == Some(etag), current.is_empty());
     }
     let package = NpmPackage::new("@acme/ui", "2.0.0");
@@ -193,7 +189,7 @@ async fn a_badge_shows_the_current_version() {
     let npm = visitor.get("/packages/npm:@acme/ui?tab=badge").await;
     let npm = npm.expect_ok("a badge").text();
     assert!(npm.contains("<title>@acme/ui 2.0.0 in "), "{npm}");
-    assert_eq!(visitor.get("/crates/nothing/badge.svg").await.status, 404);
+    visitor.get("/crates/nothing/badge.svg").await.expect_status(404);
     texts_fit(&cluster, badge).await;
 }
 

@@ -25,7 +25,7 @@ const SESSION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Checks the answer to the last step of a sign-in that must succeed.
 fn assert_signed_in(answer: &Answer) {
-    assert_eq!(answer.status, 303, "{}", answer.text());
+    answer.expect_status(303);
     assert_eq!(answer.target(), "/me");
 }
 

@@ -54,8 +54,7 @@ pub(crate) async fn hang_the_leader(mut cluster: Cluster) {
     figure("publishes stop after the leader's disk hangs, s", began.elapsed().as_secs());
 
     assert!(!leader.ready().await);
-    let stale = cluster.admin_at(0).get("/index/af/te/after").await;
-    assert_eq!(stale.status, 503, "{}", stale.text());
+    cluster.admin_at(0).get("/index/af/te/after").await.expect_status(503);
     for _ in 0..6 {
         cluster.admin().download("after", "1.0.0").await.expect_ok("a read through the balancer");
     }

@@ -106,8 +106,7 @@ async fn gated(leads: bool) -> (Cluster, Gate) {
 /// Publishes through one node. The gated one must not answer that the crate does not exist.
 async fn publish_and_read(cluster: &Cluster, through: usize, name: &str) {
     let package = Package::new(name, "1.0.0");
-    let published = cluster.admin_at(through).publish(&package).await;
-    published.expect_ok(name);
+    cluster.admin_at(through).publish(&package).await.expect_ok(name);
     let path = format!("/index/{}/{}/{name}", &name[..2], &name[2..4]);
     let read = cluster.admin_at(0).get(&path).await;
     assert!([200, 503].contains(&read.status), "{name}: {}", read.text());
@@ -125,8 +124,7 @@ async fn used_token(cluster: &Cluster, name: &str) -> (String, Client) {
 /// Revokes the token through another node. The gated one must not accept it any more.
 async fn revoke_and_use(cluster: &Cluster, id: &str, stolen: &Client) {
     let path = format!("/api/v1/tokens/{id}");
-    let revoked = cluster.admin_at(1).delete(&path).await;
-    revoked.expect_ok("the revocation");
+    cluster.admin_at(1).delete(&path).await.expect_ok("the revocation");
     let read = stolen.get("/api/v1/limits").await;
     assert!([401, 503].contains(&read.status), "{}", read.text());
 }
@@ -187,7 +185,7 @@ async fn restart_out_of_reach(cluster: &mut Cluster, gate: &Gate) {
             if elections.is_some_and(|count| count > 0.0) {
                 return true;
             }
-            assert_eq!(checks.status, 503, "{}", checks.text());
+            checks.expect_status(503);
             caught_up = checks.text().contains("[+]caught-up");
             caught_up || began.elapsed() > Duration::from_secs(10)
         })

@@ -66,7 +66,7 @@ async fn single_refusals_fail_no_maven_download() {
 
     upstream.files.fail(UpstreamFault::Throttling { seconds: 3600 });
     let refused = get(&admin, "org.example:late:1.0", ".pom").await;
-    assert_eq!(refused.status, 503);
+    refused.expect_status(503);
     assert!(refused.text().contains("the upstream's rate limit"));
 }
 

@@ -92,8 +92,7 @@ async fn the_next_leader_repeats_an_unanswered_event() {
     let mut cluster = setup.start().await;
     unanswered_events_arrive_later(&mut cluster, &receiver).await;
 
-    let stored = cluster.admin().store_docs("anvils/1.0.0", docs_archive(&[])).await;
-    stored.expect_ok("documentation");
+    cluster.admin().store_docs("anvils/1.0.0", docs_archive(&[])).await.expect_ok("documentation");
     wait_until("the documentation is reported", async || {
         let messages = receiver.accepted();
         messages.last().is_some_and(|it| it["type"] == "docs.stored")
@@ -117,8 +116,7 @@ async fn others_do_not_delay_a_resend(cluster: &Cluster, receiver: &WebhookRecei
     wait_until_within("the events arrive again", Duration::from_secs(20), async || {
         others += 1;
         let login = format!("other-{others}");
-        let created = admin.create_account(&login, "publisher").await;
-        assert!(created.status < 300, "{}", created.text());
+        admin.create_account(&login, "publisher").await.expect_success();
         before < receiver.messages().len()
     })
     .await;
@@ -176,8 +174,7 @@ impl Receivers {
 pub(crate) async fn nothing_leaks(cluster: &Cluster, receivers: &Receivers) {
     let admin = cluster.admin();
     let readers = Some(Bytes::from_static(br#"{"readers": []}"#));
-    let limited = admin.send(Method::PUT, "/api/v1/limits/secret-*", readers);
-    limited.await.expect_ok("a reading limit");
+    admin.send(Method::PUT, "/api/v1/limits/secret-*", readers).await.expect_ok("a reading limit");
     publish(&admin, "secret-plan", "1.0.0").await;
     publish(&admin, "anvils", "1.0.0").await;
     for receiver in [&receivers.signed, &receivers.chat] {
@@ -244,8 +241,7 @@ async fn chats_get_a_release_in_one_message_and_teams_their_crates() {
     ] {
         cluster.command(command).await;
     }
-    let stored = admin.store_docs("anvils/1.0.0", docs_archive(&[])).await;
-    stored.expect_ok("documentation");
+    admin.store_docs("anvils/1.0.0", docs_archive(&[])).await.expect_ok("documentation");
     publish(&admin, "anvils", "1.1.0").await;
     publish(&admin, "bolts", "1.1.0").await;
     wait_until("the team learns about its crate", async || {
@@ -287,8 +283,7 @@ async fn versions_are_announced_when_builds_can_choose_them(
             "<project><groupId>com.acme</groupId><artifactId>{artifact}</artifactId><version>{version}</version><packaging>{packaging}</packaging></project>"
         );
         let path = format!("/maven/com/acme/{artifact}/{version}/{artifact}-{file}");
-        let sent = admin.send(Method::PUT, &path, Some(pom.into())).await;
-        assert!(sent.status < 300, "{path}: {}", sent.text());
+        admin.send(Method::PUT, &path, Some(pom.into())).await.expect_success();
     };
     put("kit", "1.0", "1.0.pom", "jar").await;
     put("parent", "1.0", "1.0.pom", "pom").await;
@@ -300,8 +295,7 @@ async fn versions_are_announced_when_builds_can_choose_them(
         }
     }
     let begin = Instant::now();
-    let wheel = admin.publish(&Wheel::new("acme-kit", "1.0")).await;
-    assert!(wheel.status < 300, "{}", wheel.text());
+    admin.publish(&Wheel::new("acme-kit", "1.0")).await.expect_success();
     wait_until_within("all versions are announced", BEFORE_FALLBACK, async || {
         builder.accepted().len() == 5
     })
@@ -407,8 +401,7 @@ async fn refused_events_keep_their_order_and_stop_no_others() {
     assert_eq!(versions(&receiver), ["1.0.0", "1.1.0"]);
 
     for _ in 0..55 {
-        let yanked = admin.delete("/api/v1/crates/anvils/1.0.0/yank").await;
-        yanked.expect_ok("a yank");
+        admin.delete("/api/v1/crates/anvils/1.0.0/yank").await.expect_ok("a yank");
         let path = "/api/v1/crates/anvils/1.0.0/unyank";
         admin.send(Method::PUT, path, None).await.expect_ok(path);
     }
@@ -432,8 +425,7 @@ async fn a_clock_that_was_ahead_delays_no_event() {
     cluster.jump(60 * 60);
     publish(&admin, "anvils", "1.0.0").await;
     cluster.jump(0);
-    let wheel = admin.publish(&Wheel::new("acme-kit", "2.0")).await;
-    assert!(wheel.status < 300, "{}", wheel.text());
+    admin.publish(&Wheel::new("acme-kit", "2.0")).await.expect_success();
     wait_until("both versions are announced", async || versions(&receiver) == ["1.0.0", "2.0"])
         .await;
 }
@@ -457,10 +449,10 @@ async fn old_events_are_skipped(cluster: &Cluster, gone: &WebhookReceiver) {
         visitor.submit("/admin/webhooks", &form).await
     };
     let refused = press("test").await;
-    assert_eq!(refused.status, 400);
+    refused.expect_status(400);
     assert!(refused.text().contains("410 Gone"), "{}", refused.text());
     gone.reply(None);
-    assert_eq!(press("resend").await.status, 303);
+    press("resend").await.expect_status(303);
     wait_until_within("they are sent again", BEFORE_FALLBACK, async || gone.accepted().len() == 3)
         .await;
     assert_eq!(versions(gone), ["1.0.0", "1.1.0", "1.2.0"]);
@@ -484,6 +476,5 @@ fn versions(receiver: &WebhookReceiver) -> Vec<String> {
 }
 
 async fn publish(client: &Client, name: &str, version: &str) {
-    let published = client.publish(&Package::new(name, version)).await;
-    published.expect_ok(name);
+    client.publish(&Package::new(name, version)).await.expect_ok(name);
 }

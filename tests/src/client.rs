@@ -370,8 +370,7 @@ impl Client {
     pub async fn hide(&self, pattern: &str) {
         let readers = Bytes::from(json!({"readers": []}).to_string());
         let path = format!("/api/v1/limits/{pattern}");
-        let limited = self.send(Method::PUT, &path, Some(readers)).await;
-        assert!(limited.status < 300, "{}", limited.text());
+        self.send(Method::PUT, &path, Some(readers)).await.expect_success();
     }
 
     /// Waits until the history has at least this many events of a type, and returns them.

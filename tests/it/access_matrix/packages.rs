@@ -9,8 +9,7 @@ use super::images::{Needs, refusal};
 impl Matrix {
     pub(super) async fn packages(&mut self) {
         for format in FORMATS {
-            let published = self.admin.publish_sample(format, "kit").await;
-            assert!(published.status < 300, "{format}: {}", published.text());
+            self.admin.publish_sample(format, "kit").await.expect_success();
             for place in 0..self.callers.len() {
                 let caller = self.callers[place].clone();
                 self.reads_packages(format, &caller).await;

@@ -216,8 +216,7 @@ impl Matrix {
     pub(super) async fn pages(&mut self) {
         let visitor = Visitor::new(&self.cluster.public_url);
         let admin = visitor.with_token(&self.cluster.admin_token);
-        let team = admin.submit("/admin/teams", &[("name", "smiths")]).await;
-        assert_eq!(team.status, 303, "{}", team.text());
+        admin.submit("/admin/teams", &[("name", "smiths")]).await.expect_status(303);
         let content = ImageContent::random(&mut fastrand::Rng::with_seed(1), 1, 100);
         self.admin.image("platform/api").push("1.0.0", &content).await;
         let before = self.admin.sequence().await;

@@ -140,9 +140,9 @@ async fn dismiss_on_the_page(registry: &Registry) {
         [("change", "dismiss"), ("advisory", "GHSA-one"), ("reason", reason), ("days", "30")]
     };
     let refused = owner.submit(TAB, &form("")).await;
-    assert_eq!(refused.status, 400);
+    refused.expect_status(400);
     assert_has(&refused.text(), &[r#"value="GHSA-one""#]);
-    assert_eq!(owner.submit(TAB, &form("not reachable")).await.status, 303);
+    owner.submit(TAB, &form("not reachable")).await.expect_status(303);
     let dismissed = owner.get(&format!("{TAB}&show=all")).await;
     assert_has(&dismissed.text(), &["not reachable"]);
 }

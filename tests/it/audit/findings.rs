@@ -181,10 +181,9 @@ async fn dismissals_need_ownership(registry: &Registry) {
     assert_eq!(dismissed().await, ["MAL-2026-1", "CVE-2021-1"]);
 
     let owners = "/api/v1/package/owners?id=npm:@acme/shop";
-    let added = admin.put_json(owners, &json!({"users": ["bob"]})).await;
-    added.expect_ok(owners);
+    admin.put_json(owners, &json!({"users": ["bob"]})).await.expect_ok(owners);
     let end = format!("{DISMISSALS}?advisory=GHSA-1&packages=npm:@acme/*");
-    assert_eq!(bob.delete(&end).await.status, 404);
+    bob.delete(&end).await.expect_status(404);
     alice.delete(&end).await.expect_ok(&end);
     assert_eq!(dismissed().await, ["MAL-2026-1", "GHSA-2"]);
 

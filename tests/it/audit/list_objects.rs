@@ -54,8 +54,7 @@ async fn assert_names(client: &Client, release: (&str, &str), name: &str) {
 
 async fn remove_manifest(admin: &Client, content: &ImageContent) {
     let path = format!("manifests/{}", content.digest());
-    let removed = admin.image(NAME).delete(&path).await;
-    assert_eq!(removed.status, 202, "{}", removed.text());
+    admin.image(NAME).delete(&path).await.expect_status(202);
 }
 
 /// Stores lists, and returns the objects of those that were replaced or removed since.
@@ -80,8 +79,7 @@ async fn store_and_discard(cluster: &Cluster, backup: &[&str]) -> Objects {
     store(cluster, OF_PUBLISHER, (APP, "1.1.0"), "current").await;
     let (path, reason) =
         (format!("/api/v1/package/version?id={APP}&version=1.0.0"), json!({"reason": "a mistake"}));
-    let removed = admin.send(Method::DELETE, &path, Some(reason.to_string().into())).await;
-    removed.expect_ok(&path);
+    admin.send(Method::DELETE, &path, Some(reason.to_string().into())).await.expect_ok(&path);
     // The other platform still needs the shared object.
     for content in [&index, &index.parts[0], &again] {
         remove_manifest(&admin, content).await;
@@ -89,7 +87,7 @@ async fn store_and_discard(cluster: &Cluster, backup: &[&str]) -> Objects {
 
     // The old object can be deleted at any time, so the same list needs a new one.
     image.push("again", &again).await;
-    assert_eq!(get(&admin, (IMAGE, "again")).await.status, 404);
+    get(&admin, (IMAGE, "again")).await.expect_status(404);
     let new = store(cluster, OF_PUBLISHER, (IMAGE, "again"), "again").await;
     let lost = new.first().expect("a new object");
 

@@ -54,7 +54,7 @@ async fn lists_and_dismissals_wait_for_the_last_older_node() {
         admin.post("/api/v1/audit", &file).await;
     }
     let removal = format!("manifests/{}", small_image(2).digest());
-    assert_eq!(admin.image("shop/api").delete(&removal).await.status, 202);
+    admin.image("shop/api").delete(&removal).await.expect_status(202);
 
     // The older nodes would have stopped at a new event or stream.
     let history = json!(cluster.one_history().await).to_string();

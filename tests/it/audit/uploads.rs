@@ -54,5 +54,5 @@ async fn an_upload_replaces_only_the_publishers_list_of_its_platforms() {
     registry.succeeds(&["limit", "npm:@acme/found", "--to", "alice"]).await;
     let limited = bob.get(path).await.expect_ok(path).text();
     assert!(limited.contains("anvils") && !limited.contains("found"));
-    assert_eq!(bob.put_json(path, &of_worker).await.status, 403);
+    bob.put_json(path, &of_worker).await.expect_status(403);
 }

@@ -86,8 +86,7 @@ async fn webhook_gets_each_event_once(receiver: &WebhookReceiver, store: &Store)
 /// The S3 client signs with the time of the server, so the clocks of the nodes can jump.
 async fn collect_garbage(registry: &SweptCluster, store: &Store) {
     let (admin, before) = (&registry.admin, store.list_objects(None).await.expect("a list"));
-    let uploaded = admin.send(Method::PUT, LARGE, Some(large_file())).await;
-    assert_eq!(uploaded.status, 201, "{}", uploaded.text());
+    admin.send(Method::PUT, LARGE, Some(large_file())).await.expect_status(201);
     assert!(registry.cluster.admin_at(1).get(LARGE).await.expect_ok(LARGE).body == large_file());
     let mut unused = store.list_objects(None).await.expect("a list");
     unused.retain(|object| !before.contains(object));

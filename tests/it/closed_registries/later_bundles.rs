@@ -47,7 +47,7 @@ async fn later_bundles_bring_changes_and_older_ones_undo_nothing() {
     let (listed, expected) = (list(&admin, NAME).await, upstream.document(NAME));
     assert_eq!(listed.pointer(integrity), expected.pointer(integrity));
     assert_eq!(admin.get(&npm_tarball_path(&old)).await.body, changed);
-    assert_eq!(admin.get(&npm_tarball_path(&removed)).await.status, 403);
+    admin.get(&npm_tarball_path(&removed)).await.expect_status(403);
 
     import(&closed, &first, &["--accept", "npm/left-pad@1.0.0"]).await;
     let chosen = admin.get(&npm_tarball_path(&old)).await.expect_ok(NAME);

@@ -139,8 +139,7 @@ async fn first_answers(
         );
     }
     for (path, status) in WITHOUT_FILES {
-        let answer = open.admin().get(path).await;
-        assert_eq!(answer.status, status, "{path}: {}", answer.text());
+        open.admin().get(path).await.expect_status(status);
         requests.insert(Request::get(path));
     }
     Some(answers(open, requests.iter()).await)

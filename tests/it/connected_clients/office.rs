@@ -272,7 +272,6 @@ async fn publish_private_packages(admin: &Client) {
         (Method::PUT, "/go/example.com/acme/kit/@v/v1.0.0.zip", module),
         (Method::POST, "/gems/api/v1/gems", gem),
     ] {
-        let answer = admin.send(method, path, Some(body.into())).await;
-        assert!(answer.status < 300, "{path}: {}", answer.text());
+        admin.send(method, path, Some(body.into())).await.expect_success();
     }
 }

@@ -41,11 +41,9 @@ const FORM: &str = "
 async fn scripts_in_documentation_cannot_act_for_visitors() {
     let cluster = Setup::nodes(1).start().await;
     let mallory = cluster.admin().publisher("mallory").await;
-    let published = mallory.publish(&Package::new("anvils", "1.0.0")).await;
-    published.expect_ok("a crate");
+    mallory.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
     let files = [("anvils/attack.html", PAGE), ("anvils/attack.svg", IMAGE)];
-    let stored = mallory.store_docs("anvils/1.0.0", docs_archive(&files)).await;
-    stored.expect_ok("the documentation");
+    mallory.store_docs("anvils/1.0.0", docs_archive(&files)).await.expect_ok("the documentation");
     every_response_is_isolated(&mallory).await;
 
     let browser = Browser::start(&cluster.scratch).await;
@@ -114,8 +112,7 @@ pub(crate) async fn every_response_is_isolated(client: &Client) {
 async fn hostile_documentation_is_refused() {
     let cluster = Setup::nodes(1).start().await;
     let alice = cluster.admin().publisher("alice").await;
-    let published = alice.publish(&Package::new("anvils", "1.0.0")).await;
-    published.expect_ok("a crate");
+    alice.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
     let before = cluster.admin().sequence().await;
     let page = || Tar::new().file("anvils/index.html", b"");
     let large = page().entry_claiming(b'0', b"anvils/zeros.html", "", b"", 2_000_000_000);
@@ -140,10 +137,8 @@ async fn hostile_documentation_is_refused() {
         assert!(refused.detail().contains(reason), "{name}: {}", refused.detail());
     }
     let others = cluster.admin().publisher("bob").await;
-    let refused = others.store_docs("anvils/1.0.0", docs_archive(&[])).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
-    let refused = alice.store_docs("anvils/9.0.0", docs_archive(&[])).await;
-    assert_eq!(refused.status, 404, "{}", refused.text());
+    others.store_docs("anvils/1.0.0", docs_archive(&[])).await.expect_status(403);
+    alice.store_docs("anvils/9.0.0", docs_archive(&[])).await.expect_status(404);
     let events = cluster.admin().get(&format!("/api/v1/events?after={before}")).await.json();
     let events = events["events"].as_array().expect("a list").iter();
     let stored: Vec<&Value> = events.filter(|event| event["type"] == "docs_stored").collect();

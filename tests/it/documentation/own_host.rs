@@ -141,8 +141,7 @@ impl Site {
 
     /// Publishes a crate with documentation, which has links to `alices` and to a crate that does not exist.
     async fn publish(&self, owner: &Client, krate: &str, content: &str) {
-        let published = owner.publish(&Package::new(krate, "1.0.0")).await;
-        published.expect_ok(krate);
+        owner.publish(&Package::new(krate, "1.0.0")).await.expect_ok(krate);
         let library = |package| {
             let index = format!("sparse+{}/index/", self.registry);
             json!({ "package": package, "version": "1.0.0", "registry": index })
@@ -179,7 +178,7 @@ impl Site {
     async fn reader(&self, who: &Client) -> Visitor {
         let visitor = Visitor::trusting(&self.registry, &self.authorities);
         let form = [("token", who.token()), ("next", "/me")];
-        assert_eq!(visitor.submit("/login/token", &form).await.status, 303);
+        visitor.submit("/login/token", &form).await.expect_status(303);
         let admitted = visitor.get(&format!("/login/docs?to={PAGE}")).await;
         admitted.expect_ok("the way to the documentation");
         assert!(visitor.cookie(COOKIE).is_some());
@@ -200,13 +199,11 @@ impl Site {
         let value = reader.cookie(COOKIE).expect("a cookie");
         let cookie = format!("{COOKIE}={value}");
         let page = self.page("anvils");
-        let shown = self.get_with(&cookie, &page).await;
-        shown.expect_ok("documentation");
+        self.get_with(&cookie, &page).await.expect_ok("documentation");
         // The registry's own host has no documentation, however the address is written. It leads to the other host, without the cookie.
         let encoded = PAGE.replace("/docs/anvils", "/docs/%61nvils");
         let encoded = format!("{}{encoded}", self.registry);
-        let moved = self.get_with(&cookie, &encoded).await;
-        assert_eq!(moved.status, 401, "{}", moved.text());
+        self.get_with(&cookie, &encoded).await.expect_status(401);
         for path in ["/api/v1/crates/anvils", "/index/config.json", "/crates/anvils"] {
             let here = format!("{}{path}", self.registry);
             let there = page.replace(PAGE, path);
@@ -240,8 +237,7 @@ impl Site {
         let removal = json!({ "reason": "It contained a key." }).to_string();
         let path = "/api/v1/crates/anvils/1.0.0";
         let admin = self.cluster.admin();
-        let removed = admin.send(Method::DELETE, path, Some(removal.into()));
-        removed.await.expect_ok("a removal");
+        admin.send(Method::DELETE, path, Some(removal.into())).await.expect_ok("a removal");
         let status = reader.get(&page).await.status;
         assert_eq!(status, 404, "removed documentation is still there");
     }

@@ -87,8 +87,7 @@ impl Registry {
         visible.push("1.0.0", &small_image(2)).await;
         let readers = Bytes::from(json!({"readers": []}).to_string());
         let limits = format!("/api/v1/limits/image:{HIDDEN}");
-        let limited = registry.admin.send(Method::PUT, &limits, Some(readers));
-        limited.await.expect_ok("a reading limit");
+        registry.admin.send(Method::PUT, &limits, Some(readers)).await.expect_ok("a reading limit");
         registry
     }
 
@@ -158,8 +157,7 @@ impl Registry {
             let catalog = client.get("/v2/_catalog").await.expect_ok("the catalog");
             assert_eq!(catalog.json(), json!({"repositories": expected}));
         }
-        let anyone = self.admin.with_token(NO_TOKEN).get("/v2/_catalog").await;
-        assert_eq!(anyone.status, 401, "{}", anyone.text());
+        self.admin.with_token(NO_TOKEN).get("/v2/_catalog").await.expect_status(401);
     }
 
     /// Bob knows all digests, for example from a log.

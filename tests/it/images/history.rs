@@ -28,7 +28,7 @@ async fn the_history_names_every_move_of_a_tag() {
     // A tag that stays where it is does not move.
     job.push("latest", &second).await;
     image.push("latest", &first).await;
-    assert_eq!(image.delete("manifests/latest").await.status, 202);
+    image.delete("manifests/latest").await.expect_status(202);
 
     let path = "/api/v1/package/history?id=image:platform/api&tag=latest";
     let history = alice.get(path).await.expect_ok("the history").json();

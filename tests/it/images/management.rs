@@ -88,7 +88,7 @@ async fn a_removal_takes_only_what_nothing_else_needs() {
     let part = format!("manifests/{}", old.parts[0].digest());
     let refused = image.delete(&part).await;
     let reason = format!("{}, which has the tag `1.0.0`", old.digest());
-    assert_eq!(refused.status, 400);
+    refused.expect_status(400);
     assert!(refused.text().contains(&reason), "{}", refused.text());
     cluster.command(&["package", "remove", ID, "latest"]).await;
     image.assert_has("1.0.0", &old).await;
@@ -96,7 +96,7 @@ async fn a_removal_takes_only_what_nothing_else_needs() {
     cluster.command(&["package", "remove", ID, "1.0.0"]).await;
     for gone in [&old, &signature, &tagged_signature, &old.parts[0]] {
         let path = format!("manifests/{}", gone.digest());
-        assert_eq!(image.get(&path).await.status, 404, "{path}");
+        image.get(&path).await.expect_status(404);
     }
     image.assert_has("arm", &old.parts[1]).await;
     image.assert_has("2.0.0", &other).await;
@@ -148,15 +148,14 @@ async fn pulls_are_counted_and_survive_a_restart() {
     image.push("1.0.0", &content).await;
     image.assert_has("1.0.0", &content).await;
     // A node that has the image only asks whether it still exists, which is not a pull.
-    assert_eq!(image.head("manifests/1.0.0").await.status, 200);
+    image.head("manifests/1.0.0").await.expect_status(200);
     let path = format!("manifests/{}", content.digest());
-    assert_eq!(image.head(&path).await.status, 200);
+    image.head(&path).await.expect_status(200);
     let pipeline = json!({"login": "gitlab.acme.api", "issuer": "gitlab", "scopes": ["read"],
         "claims": {"project_path": "acme/api"}});
     admin.trust(pipeline).await;
     let job = gitlab.job_token(gitlab_job(&gitlab, "acme/api"), &cluster.public_url);
-    let pulled = admin.with_token(&job).image("platform/api").get(&path).await;
-    pulled.expect_ok("the manifest");
+    admin.with_token(&job).image("platform/api").get(&path).await.expect_ok("the manifest");
     let anvils = Package::new("anvils", "1.0.0");
     admin.publish(&anvils).await.expect_ok("a crate");
     let path = "/api/v1/crates/anvils/1.0.0/download";

@@ -108,9 +108,9 @@ async fn a_push_repairs_hidden_images(
     let lost = registry.lose(&layer).await;
     assert_eq!(lost.len(), 2, "the objects of the base and of the copy");
     let [remembering, base] = nodes.each_ref().map(|node| node.image(BASE));
-    assert_eq!(remembering.get(&path).await.status, 500);
-    assert_eq!(remembering.head(&path).await.status, 404);
-    assert_eq!(base.head(&path).await.status, 404);
+    remembering.get(&path).await.expect_status(500);
+    remembering.head(&path).await.expect_status(404);
+    base.head(&path).await.expect_status(404);
     let logged = registry.cluster.nodes[1].said();
     assert!(logged.contains(&lost[0].to_string()), "{logged}");
     assert_part_unknown(&base.push_manifest("2", content).await, &layer);
@@ -124,7 +124,7 @@ async fn a_push_repairs_hidden_images(
     base.assert_has("1", content).await;
     admin.image(MOUNTED).assert_has("1", content).await;
     wait_for(&admin.image(COPIED), content).await;
-    assert_eq!(nodes[1].image(COPIED).head(&path).await.status, 404);
+    nodes[1].image(COPIED).head(&path).await.expect_status(404);
 }
 
 async fn a_new_image_repairs_its_base(registry: &Registry, node: &Client, content: &ImageContent) {
@@ -132,7 +132,7 @@ async fn a_new_image_repairs_its_base(registry: &Registry, node: &Client, conten
     registry.lose(&digest_of(layer)).await;
     let base = node.image(BASE);
     let path = format!("blobs/{}", digest_of(layer));
-    assert_eq!(base.get(&path).await.status, 500);
+    base.get(&path).await.expect_status(500);
     let configuration = Bytes::from_static(b"{}");
     let built = ImageContent::with(vec![configuration, layer.clone()]);
     let app = node.image("team/app");
@@ -173,8 +173,8 @@ async fn every_kind_of_upload_repairs(
     let own = registry.objects_of(&layer).await[1];
     registry.store.delete_object(&own).await.expect("a deletion");
     registry.delete_copies(&layer);
-    assert_eq!(copied.get(&format!("blobs/{layer}")).await.status, 500);
-    assert_eq!(copied.mount(&layer, Some(BASE)).await.status, 202);
+    copied.get(&format!("blobs/{layer}")).await.expect_status(500);
+    copied.mount(&layer, Some(BASE)).await.expect_status(202);
 
     base.assert_has("1", content).await;
 }
@@ -185,9 +185,9 @@ async fn a_push_repairs_a_manifest(registry: &Registry, nodes: &[Client; 2]) {
     first.push("1", &index).await;
     let (platform, digest) = (&index.parts[0], index.parts[0].digest());
     registry.lose(&digest).await;
-    assert_eq!(image.head(&format!("manifests/{digest}")).await.status, 404);
+    image.head(&format!("manifests/{digest}")).await.expect_status(404);
     assert_part_unknown(&image.push_manifest("2", &index).await, &digest);
-    assert_eq!(first.push_manifest(&digest, platform).await.status, 201);
+    first.push_manifest(&digest, platform).await.expect_status(201);
     image.assert_has("1", &index).await;
 }
 
@@ -201,7 +201,7 @@ async fn restored_image(in_s3: bool) {
     let create = ["backup", "create", "--without-packages", "--to", place];
     registry.cluster.command(&create).await;
     let manifest = format!("manifests/{}", content.digest());
-    assert_eq!(image.delete(&manifest).await.status, 202);
+    image.delete(&manifest).await.expect_status(202);
     for bytes in content.blobs.iter().chain([&content.manifest]) {
         registry.lose(&digest_of(bytes)).await;
     }
@@ -216,8 +216,8 @@ async fn restored_image(in_s3: bool) {
     assert!(restored.status.success(), "{restored:?}");
     node.start_and_wait().await;
 
-    assert_eq!(image.get("manifests/1").await.status, 500);
-    assert_eq!(image.head("manifests/1").await.status, 404);
+    image.get("manifests/1").await.expect_status(500);
+    image.head("manifests/1").await.expect_status(404);
     push_like_docker(&image, &content).await;
     image.assert_has("1", &content).await;
 }
@@ -308,8 +308,7 @@ async fn push_like_docker(image: &Image, content: &ImageContent) {
         let pushed = image.push_pieces(std::slice::from_ref(blob)).await;
         pushed.expect("a blob");
     }
-    let pushed = image.push_manifest("1", content).await;
-    assert_eq!(pushed.status, 201, "{}", pushed.text());
+    image.push_manifest("1", content).await.expect_status(201);
 }
 
 /// Waits for the repair of an image with objects of its own, which follows the answer to the upload.

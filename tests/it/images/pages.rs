@@ -22,8 +22,7 @@ async fn the_page_of_an_image_shows_its_tags_on_one_node() {
     image.push(&signature.digest(), &signature).await;
     for number in 0..50 {
         let tag = format!("git-{number}");
-        let tagged = image.push_manifest(&tag, &content).await;
-        assert_eq!(tagged.status, 201, "{}", tagged.text());
+        image.push_manifest(&tag, &content).await.expect_status(201);
     }
     image.assert_has("latest", &content).await;
     let host = cluster.public_url.trim_start_matches("http://");
@@ -51,8 +50,7 @@ async fn the_page_of_an_image_shows_its_tags_on_one_node() {
     }
     let chosen = open(&format!("{PAGE}?tag=latest")).await;
     assert!(chosen.contains("/platform/api:latest<"), "{chosen}");
-    let missing = visitor.get(&format!("{PAGE}?tag=2.0.0")).await;
-    assert_eq!(missing.status, 404, "{}", missing.text());
+    visitor.get(&format!("{PAGE}?tag=2.0.0")).await.expect_status(404);
     let moves = open(&format!("{PAGE}?tab=history&tag=latest")).await;
     assert_eq!(moves.matches("<li>").count(), 1, "{moves}");
 
@@ -66,7 +64,7 @@ async fn the_page_of_an_image_shows_its_tags_on_one_node() {
     assert!(!crates.contains(&link) && crates.contains("There are no crates yet"));
 
     let manifest = format!("manifests/{}", content.digest());
-    assert_eq!(image.delete(&manifest).await.status, 202);
+    image.delete(&manifest).await.expect_status(202);
     assert!(open(PAGE).await.contains("This image has no tags."));
     let crate_page = visitor.get("/packages/anvils").await;
     assert_eq!(crate_page.header("location"), Some("/crates/anvils"));
@@ -101,20 +99,18 @@ async fn clean_up(image: &Image, alice: &Visitor, bob: &Visitor) {
     };
     let form = form_on(&shown);
     let form = form.each_ref().map(|(name, value)| (*name, value.as_str()));
-    assert_eq!(bob.submit(&page, &form).await.status, 403);
-    assert_eq!(alice.submit(&page, &[]).await.status, 400);
+    bob.submit(&page, &form).await.expect_status(403);
+    alice.submit(&page, &[]).await.expect_status(400);
     // A tag that the page did not show can be a release.
     image.push("stable", &old).await;
-    let refused = alice.submit(&page, &form).await;
-    assert_eq!(refused.status, 409, "{}", refused.text());
+    alice.submit(&page, &form).await.expect_status(409);
     image.assert_has("stable", &old).await;
     let form = form_on(&alice.get(&page).await.expect_ok(&page).text());
     let form = form.each_ref().map(|(name, value)| (*name, value.as_str()));
-    let removed = alice.submit(&page, &form).await;
-    assert_eq!(removed.status, 303, "{}", removed.text());
+    alice.submit(&page, &form).await.expect_status(303);
     for gone in [&old, &small_image(5)] {
         let path = format!("manifests/{}", gone.digest());
-        assert_eq!(image.get(&path).await.status, 404, "{path}");
+        image.get(&path).await.expect_status(404);
     }
     assert_eq!(image.tags(None).await, ["latest"]);
 }
@@ -127,29 +123,25 @@ async fn remove_a_tag_and_undo_it(image: &Image, alice: &Visitor, bob: &Visitor)
     };
     assert!(has_tag().await);
     let remove = [("remove", "latest")];
-    let refused = bob.submit(PAGE, &remove).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    bob.submit(PAGE, &remove).await.expect_status(403);
     for (form, exists) in [(&remove, false), (&[("restore", "latest")], true)] {
-        let sent = alice.submit(PAGE, form).await;
-        assert_eq!(sent.status, 303, "{}", sent.text());
+        alice.submit(PAGE, form).await.expect_status(303);
         assert_eq!(has_tag().await, exists, "{form:?}");
     }
-    let again = alice.submit(PAGE, &[("restore", "latest")]).await;
-    assert_eq!(again.status, 404, "{}", again.text());
+    alice.submit(PAGE, &[("restore", "latest")]).await.expect_status(404);
 
     // `skopeo delete` removes the manifest of a tag, with all its tags.
     let content = small_image(1);
     let manifest = format!("manifests/{}", content.digest());
-    assert_eq!(image.delete(&manifest).await.status, 202);
-    assert_eq!(image.get(&manifest).await.status, 404);
+    image.delete(&manifest).await.expect_status(202);
+    image.get(&manifest).await.expect_status(404);
     let history = format!("{PAGE}?tab=history");
     for (visitor, may_restore) in [(alice, true), (bob, false)] {
         let shown = visitor.get(&history).await.expect_ok(&history).text();
         let button = "name=\"restore\" value=\"latest\"";
         assert_eq!(shown.contains(button), may_restore, "{shown}");
     }
-    let restored = alice.submit(&history, &[("restore", "latest")]).await;
-    assert_eq!(restored.status, 303, "{}", restored.text());
+    alice.submit(&history, &[("restore", "latest")]).await.expect_status(303);
     image.assert_has("latest", &content).await;
 }
 
@@ -178,8 +170,7 @@ async fn owners_manage_an_image_on_its_page() {
     remove_a_tag_and_undo_it(&image, &alice, &bob).await;
     clean_up(&image, &alice, &bob).await;
     let settings = format!("{PAGE}?tab=settings");
-    let closed = bob.get(&settings).await;
-    assert_eq!(closed.status, 403, "{}", closed.text());
+    bob.get(&settings).await.expect_status(403);
     assert!(!bob.get(PAGE).await.text().contains("?tab=settings"));
 
     let change = async |by: &Visitor, form: &[(&str, &str)]| {

@@ -86,21 +86,19 @@ async fn manifests_of_docker_and_files_about_images_can_be_pushed() {
 async fn push_one_platform(image: &Image) {
     let index = small_index(1);
     let [copied, missing] = [0, 1].map(|place| index.parts[place].digest());
-    let refused = image.push_manifest("1.0.0", &index).await;
-    assert_eq!(refused.status, 404, "{}", refused.text());
+    image.push_manifest("1.0.0", &index).await.expect_status(404);
     image.push(&copied, &index.parts[0]).await;
-    let pushed = image.push_manifest("1.0.0", &index).await;
-    assert_eq!(pushed.status, 201, "{}", pushed.text());
+    image.push_manifest("1.0.0", &index).await.expect_status(201);
     let path = |digest: &str| format!("manifests/{digest}");
-    assert_eq!(image.get(&path(&missing)).await.status, 404);
+    image.get(&path(&missing)).await.expect_status(404);
     // The index still protects what it has.
-    assert_eq!(image.delete(&path(&copied)).await.status, 400);
+    image.delete(&path(&copied)).await.expect_status(400);
     // So it does with a platform that arrives later.
     image.push(&missing, &index.parts[1]).await;
-    assert_eq!(image.delete(&path(&missing)).await.status, 400);
+    image.delete(&path(&missing)).await.expect_status(400);
     image.assert_has("1.0.0", &index).await;
     for digest in [&index.digest(), &copied, &missing] {
-        assert_eq!(image.delete(&path(digest)).await.status, 202);
+        image.delete(&path(digest)).await.expect_status(202);
     }
 }
 

@@ -23,15 +23,13 @@ async fn removed_images_can_be_restored_for_a_day() {
     cluster.command(&["package", "remove", ID, "wanted"]).await;
     // This keeps them, as `skopeo delete` does.
     let manifest = format!("manifests/{}", forgotten.digest());
-    assert_eq!(image.delete(&manifest).await.status, 202);
+    image.delete(&manifest).await.expect_status(202);
 
     registry.jump(23 * HOUR);
     let before = registry.objects();
-    let refused = other.submit(HISTORY, &[("restore", "forgotten")]).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    other.submit(HISTORY, &[("restore", "forgotten")]).await.expect_status(403);
     assert_eq!(registry.objects(), before);
-    let restored = owner.submit(HISTORY, &[("restore", "wanted")]).await;
-    assert_eq!(restored.status, 303, "{}", restored.text());
+    owner.submit(HISTORY, &[("restore", "wanted")]).await.expect_status(303);
     a_missing_object_is_no_fault(&registry, &owner).await;
 
     registry.sweep_after(2 * DAY).await;
@@ -40,7 +38,7 @@ async fn removed_images_can_be_restored_for_a_day() {
     let shown = owner.get(HISTORY).await.expect_ok(HISTORY).text();
     assert!(shown.contains("forgotten") && !shown.contains("Restore the tag"));
     let too_late = owner.submit(HISTORY, &[("restore", "forgotten")]).await;
-    assert_eq!(too_late.status, 404, "{}", too_late.text());
+    too_late.expect_status(404);
     assert!(too_late.text().contains("more than a day ago"));
     cluster.assert_explained().await;
 }
@@ -51,13 +49,13 @@ async fn a_missing_object_is_no_fault(registry: &SweptCluster, owner: &Visitor) 
     let before = registry.objects();
     image.push("lost", &content).await;
     let manifest = format!("manifests/{}", content.digest());
-    assert_eq!(image.delete(&manifest).await.status, 202);
+    image.delete(&manifest).await.expect_status(202);
     for object in registry.objects().difference(&before) {
         let folder = registry.store().join("images").join(&object[30..]);
         fs::remove_file(folder.join(object)).expect("the store is writable");
     }
     let page = "/packages/image:platform/web?tab=history";
     let refused = owner.submit(page, &[("restore", "lost")]).await;
-    assert_eq!(refused.status, 404, "{}", refused.text());
+    refused.expect_status(404);
     assert!(refused.text().contains("push it again"));
 }

@@ -11,8 +11,7 @@ use cratekeeper_tests::{
 
 async fn remove(image: &Image, content: &ImageContent) {
     let path = format!("manifests/{}", content.digest());
-    let removed = image.delete(&path).await;
-    assert_eq!(removed.status, 202, "{}", removed.text());
+    image.delete(&path).await.expect_status(202);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -39,8 +38,7 @@ async fn what_exists_can_be_named_for_12_hours() {
 
     registry.jump(12 * HOUR - MINUTE);
     assert_eq!(found().await, [200, 200, 200]);
-    let named = image.push_manifest("first", &first).await;
-    assert_eq!(named.status, 201, "{}", named.text());
+    image.push_manifest("first", &first).await.expect_status(201);
 
     registry.jump(12 * HOUR + MINUTE);
     assert_eq!(found().await, [200, 404, 404]);
@@ -48,9 +46,8 @@ async fn what_exists_can_be_named_for_12_hours() {
 
     // A client that has found them a moment before 12 hours still has as long.
     registry.jump(24 * HOUR - MINUTE);
-    let named = image.push_manifest("last", &last).await;
-    assert_eq!(named.status, 201, "{}", named.text());
-    assert_eq!(image.get(&paths[2]).await.status, 200);
+    image.push_manifest("last", &last).await.expect_status(201);
+    image.get(&paths[2]).await.expect_status(200);
 
     registry.jump(26 * HOUR);
     wait_until("the unused blob is removed", async || image.get(&paths[2]).await.status == 404)
@@ -69,10 +66,9 @@ async fn unused_layers_are_gone_after_restorable_days() {
         image.push(tag, content).await;
     }
     for blob in &shared.blobs {
-        let mounted = other.mount(&digest_of(blob), Some("platform/api")).await;
-        assert_eq!(mounted.status, 201);
+        other.mount(&digest_of(blob), Some("platform/api")).await.expect_status(201);
     }
-    assert_eq!(other.push_manifest("shared", &shared).await.status, 201);
+    other.push_manifest("shared", &shared).await.expect_status(201);
     // BuildKit stores the layers of its cache in an index.
     let cache = ImageContent::cache(small_image(4).blobs);
     other.push("cache", &cache).await;
@@ -106,7 +102,7 @@ async fn a_backup_from_before_a_sweep_restores_all_images() {
     remove(&image, &content).await;
     registry.sweep_after(26 * HOUR).await;
     registry.sweep_after(26 * HOUR + 5 * DAY).await;
-    assert_eq!(image.get("manifests/1.0.0").await.status, 404);
+    image.get("manifests/1.0.0").await.expect_status(404);
 
     registry.cluster.nodes[0].kill();
     registry.cluster.nodes[0].wipe();

@@ -68,13 +68,11 @@ async fn a_wrong_piece_or_digest_ends_no_upload_on_one_node() {
     assert_eq!((state.status, state.header("range")), (204, Some("0-999")));
     let range = [("content-range", "5-504")];
     let elsewhere = admin.try_send(reqwest::Method::PATCH, &address, Some(second.clone()), &range);
-    let elsewhere = elsewhere.await.expect("an answer");
-    assert_eq!(elsewhere.status, 416, "{}", elsewhere.text());
+    elsewhere.await.expect("an answer").expect_status(416);
     let wrong = image.finish_upload(&address, &other, second.clone());
     let wrong = wrong.await.expect_err("a wrong digest");
     assert!(wrong.contains("400") && wrong.contains("DIGEST_INVALID"), "{wrong}");
-    let none = image.head(&format!("blobs/{digest}")).await;
-    assert_eq!(none.status, 404);
+    image.head(&format!("blobs/{digest}")).await.expect_status(404);
 
     let range = [("content-range", "1000-1499")];
     let next = admin.try_send(reqwest::Method::PATCH, &address, Some(second), &range);

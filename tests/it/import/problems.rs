@@ -17,8 +17,7 @@ async fn an_import_reports_what_it_cannot_copy() {
     admin.publish(&Package::new("Similar-Name", "1.0.0")).await.expect_ok("its name");
 
     let alice = admin.publisher("alice").await;
-    let namesake = alice.publish(&Package::new("utils", "1.0.0")).await;
-    namesake.expect_ok("a crate of someone else");
+    alice.publish(&Package::new("utils", "1.0.0")).await.expect_ok("a crate of someone else");
 
     add_problems(&upstream);
     let before = admin.index_lines("changed").await;
@@ -178,6 +177,6 @@ async fn a_wrong_source_is_explained() {
         "name": "fine", "vers": "1.0.0", "import": {"published_at": "2020-01-01T00:00:00Z"},
     });
     let frame = cratekeeper_tests::frame(json.to_string().as_bytes(), &fine.tarball());
-    assert_eq!(publisher.publish_frame(frame.clone()).await.status, 403);
+    publisher.publish_frame(frame.clone()).await.expect_status(403);
     cluster.admin().publish_frame(frame).await.expect_ok("an import");
 }

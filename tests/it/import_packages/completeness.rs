@@ -192,8 +192,7 @@ async fn a_snapshot_that_was_deployed_here_gets_the_newest_old_builds() {
     }
     let admin = cluster.admin();
     let jar = |build| format!("/maven/{}.jar", stem(build));
-    let sent = admin.send(Method::PUT, &jar(50), Some("new".into())).await;
-    assert_eq!(sent.status, 201, "{}", sent.text());
+    admin.send(Method::PUT, &jar(50), Some("new".into())).await.expect_status(201);
 
     for options in [&["--owner", "admin"][..], &["--check"]] {
         let report = import(&cluster, &old, options).await;

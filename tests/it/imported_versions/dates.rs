@@ -123,8 +123,7 @@ async fn only_new_versions_are_news(admin: &Client, receiver: &WebhookReceiver) 
     let mark = async |old: &Old, yanked: bool, message: &str| {
         let body = json!({"yanked": yanked, "message": message}).to_string();
         let path = old.path();
-        let marked = admin.send(Method::PATCH, &path, Some(body.into())).await;
-        marked.expect_ok("a mark");
+        admin.send(Method::PATCH, &path, Some(body.into())).await.expect_ok("a mark");
     };
     let marked = Old::npm("@acme/ui", "1.1.0");
     marked.import(admin).await;
@@ -140,8 +139,7 @@ async fn only_new_versions_are_news(admin: &Client, receiver: &WebhookReceiver) 
     // No import does this.
     mark(&marked, false, "").await;
     let (path, own) = ("/maven/com/acme/kit/2.0/kit-2.0.pom", pom("kit", "2.0"));
-    let sent = admin.send(Method::PUT, path, Some(own.into())).await;
-    assert_eq!(sent.status, 201, "{}", sent.text());
+    admin.send(Method::PUT, path, Some(own.into())).await.expect_status(201);
     let mixed = Old::new("maven:com.acme:kit", "2.0").file("kit-2.0.jar", "classes");
     mixed.import(admin).await;
     mark(&mixed, true, "broken").await;

@@ -122,8 +122,7 @@ async fn deployments_outlast_older_builds(admin: &Client) {
         let stem = format!("{folder}/kit-4.0-20240101.10000{number}-{number}");
         for (extension, content) in [("jar", "classes".to_owned()), ("pom", pom("kit", version))] {
             let path = format!("{stem}.{extension}");
-            let sent = admin.send(Method::PUT, &path, Some(content.into())).await;
-            assert_eq!(sent.status, 201, "{path}: {}", sent.text());
+            admin.send(Method::PUT, &path, Some(content.into())).await.expect_status(201);
         }
         format!("{stem}.jar")
     };
@@ -157,8 +156,7 @@ async fn a_snapshot_without_builds_follows_the_old_registry(admin: &Client) {
 async fn removed_versions_stay_removed(admin: &Client) {
     for old in [release(), builds([42])] {
         let reason = Some(json!({"reason": "leaks a key"}).to_string().into());
-        let removed = admin.send(Method::DELETE, &old.path(), reason).await;
-        removed.expect_ok("a removal");
+        admin.send(Method::DELETE, &old.path(), reason).await.expect_ok("a removal");
         old.must_be_refused(admin, 409, "was removed").await;
     }
 }

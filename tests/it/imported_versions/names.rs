@@ -52,8 +52,7 @@ async fn similar_names_stay_apart(admin: &Client) {
 async fn teams_own_what_is_in_their_namespace(cluster: &Cluster) {
     let admin = cluster.admin();
     let alice = admin.publisher("alice").await;
-    let team = admin.put_json("/api/v1/teams/web", &json!({})).await;
-    team.expect_ok("a team");
+    admin.put_json("/api/v1/teams/web", &json!({})).await.expect_ok("a team");
     let claim = ["namespace", "claim", "npm:@acme/*", "--team", "web"];
     cluster.command(&claim).await;
     let readers = json!({"readers": ["team:web"]});
@@ -66,14 +65,14 @@ async fn teams_own_what_is_in_their_namespace(cluster: &Cluster) {
     let ui = Old::npm("@acme/Ui", "1.0.0");
     ui.must_be_refused(&alice, 403, "admin").await;
     ui.import(&admin).await;
-    assert_eq!(alice.get("/npm/@acme%2fUi").await.status, 404);
+    alice.get("/npm/@acme%2fUi").await.expect_status(404);
     let limit = "/api/v1/limits/npm:pay-*";
     admin.put_json(limit, &readers).await.expect_ok("a limit");
     Old::npm("Pay-Keys", "1.0.0").import(&admin).await;
-    assert_eq!(alice.get("/npm/Pay-Keys").await.status, 404);
+    alice.get("/npm/Pay-Keys").await.expect_status(404);
     let (own, only_alice) = ("/api/v1/limits/npm:Pay-K*", json!({"readers": ["alice"]}));
     admin.put_json(own, &only_alice).await.expect_ok("a limit");
-    assert_eq!(alice.get("/npm/Pay-Keys").await.status, 200);
+    alice.get("/npm/Pay-Keys").await.expect_status(200);
     for (name, owners) in
         [("@acme/forms", json!(["alice", "team:web"])), ("forms", json!(["alice"]))]
     {

@@ -52,7 +52,7 @@ async fn a_refused_replacement_names_the_command_that_accepts_it() {
     checked_file(&client, name).await;
 
     let refused = client.get(&mirrored_crate_path(name, "1.0.0")).await;
-    assert_eq!(refused.status, 502, "{}", refused.text());
+    refused.expect_status(502);
     let mirrored = "crates-io/replaced-crate@1.0.0";
     let command = format!("cratekeeper upstream accept {mirrored}");
     assert!(refused.detail().contains(&command), "{}", refused.text());

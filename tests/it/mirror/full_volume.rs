@@ -142,7 +142,7 @@ impl SmallRegistry {
 
         let (admin, path) = (self.cluster.admin(), mirrored_crate_path("large", "1.0.0"));
         assert!(admin.get(&path).await.expect_ok(&path).body == tarball);
-        assert_eq!(admin.send(Method::HEAD, &path, None).await.status, 507);
+        admin.send(Method::HEAD, &path, None).await.expect_status(507);
     }
 
     async fn assert_works(&self) {

@@ -22,7 +22,7 @@ async fn a_license_rule_applies_from_the_first_download() {
 
     let path = mirrored_crate_path(name, "1.0.0");
     let refused = client.get(&path).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    refused.expect_status(403);
     let reason = "cannot download licensed-crate 1.0.0: rule \"licenses\" refuses it";
     assert!(refused.detail().starts_with(reason), "{}", refused.text());
     let known = client.get(&mirrored_index_path(name)).await.expect_ok(name).text();

@@ -20,8 +20,7 @@ async fn offline_mode_selects_stored_versions() {
     let mut cluster = mirroring_crates(1, &upstream).start().await;
     let client = cluster.admin();
     let path = mirrored_crate_path(name, "1.0.0");
-    let answer = client.send(Method::HEAD, &path, None).await;
-    answer.expect_ok("a stored tarball");
+    client.send(Method::HEAD, &path, None).await.expect_ok("a stored tarball");
 
     let node = &mut cluster.nodes[0];
     node.kill();
@@ -49,10 +48,9 @@ async fn offline_mode_selects_stored_versions() {
     let refused = cargo.refused(&locked, &["fetch", "--locked"]).await;
     refused.says(&["got 403", reason]);
     let missing = client.get(&mirrored_index_path("never-mirrored")).await;
-    assert_eq!(missing.status, 404, "{}", missing.text());
+    missing.expect_status(404);
     assert!(missing.detail().contains(reason), "{}", missing.text());
-    let published = client.publish(&Package::new("own-crate", "1.0.0")).await;
-    published.expect_ok("a private crate");
+    client.publish(&Package::new("own-crate", "1.0.0")).await.expect_ok("a private crate");
     let private = client.get(&mirrored_index_path("own-crate")).await;
     let reason = "own-crate is private here";
     assert!(private.detail().contains(reason), "{}", private.text());

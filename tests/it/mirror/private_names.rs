@@ -21,12 +21,11 @@ async fn private_names_are_never_sent_upstream() {
     let cluster = mirroring_crates(1, &upstream).start().await;
     let client = cluster.admin();
     cluster.apply_policy("private_names = [\"acme-*\"]\nrule = []", &[]).await;
-    let published = client.publish(&Package::new("our_tools", "1.0.0")).await;
-    published.expect_ok("a private crate");
+    client.publish(&Package::new("our_tools", "1.0.0")).await.expect_ok("a private crate");
     for name in ["acme-core", "acme_core", "our-tools", "our_tools"] {
         for path in [mirrored_index_path(name), mirrored_crate_path(name, "9.0.0")] {
             let refused = client.get(&path).await;
-            assert_eq!(refused.status, 403, "{path}: {}", refused.text());
+            refused.expect_status(403);
             let reason = format!("{name} is private here. Add registry = \"");
             assert!(refused.detail().contains(&reason), "{}", refused.text());
         }
@@ -67,15 +66,14 @@ async fn a_crate_that_is_published_during_the_question_stays_private(
     upstream.reply_with_file(name, file);
     let publishing = async {
         wait_until("the upstream is asked", async || upstream.file_requests(name) == 1).await;
-        let published = client.publish(&Package::new("late_secret", "1.0.0")).await;
-        published.expect_ok("a private crate");
+        client.publish(&Package::new("late_secret", "1.0.0")).await.expect_ok("a private crate");
         answered.notify_one();
     };
     let path = mirrored_index_path(name);
     let (refused, ()) = tokio::join!(client.get(&path), publishing);
     upstream.recover();
     for refused in [refused, client.get(&path).await] {
-        assert_eq!(refused.status, 403, "{}", refused.text());
+        refused.expect_status(403);
         let reason = "late-secret is private here";
         assert!(refused.detail().contains(reason), "{}", refused.text());
     }
@@ -92,8 +90,7 @@ async fn an_exception_for_all_names_releases_only_copies(cluster: &Cluster, upst
     let warnings = client.publish(&copy).await.expect_ok("a copy").text();
     let reason = "The name `copied-crate` is private from now on";
     assert!(warnings.contains(reason), "{warnings}");
-    let forked = client.publish(&Package::new("forked-crate", "1.0.1")).await;
-    forked.expect_ok("a fork");
+    client.publish(&Package::new("forked-crate", "1.0.1")).await.expect_ok("a fork");
     let status = async |name: &str| client.get(&mirrored_index_path(name)).await.status;
     assert_eq!([status(&copy.name).await, status(&fork.name).await], [403; 2]);
     assert_eq!(upstream.file_requests(&copy.name), 0);
@@ -109,14 +106,13 @@ async fn an_exception_for_all_names_releases_only_copies(cluster: &Cluster, upst
     assert_eq!(status("acme-tools").await, 403);
     assert_eq!(upstream.file_requests("acme-tools"), 0);
     let refused = client.publish(&Package::new("new-crate", "9.0.0")).await;
-    assert_eq!(refused.status, 409, "{}", refused.text());
+    refused.expect_status(409);
     let reason = "crates-io has another crate with the name `new-crate`";
     assert!(refused.detail().contains(reason), "{}", refused.text());
 
     let path = "/api/v1/crates/forked-crate/1.0.1";
     let reason = r#"{"reason": "no longer needed"}"#.into();
-    let removed = client.send(Method::DELETE, path, Some(reason)).await;
-    removed.expect_ok("a removal");
+    client.send(Method::DELETE, path, Some(reason)).await.expect_ok("a removal");
     assert_eq!(status(&fork.name).await, 200);
 }
 
@@ -153,12 +149,10 @@ async fn hidden_crates_look_like_missing_ones_of_the_upstream() {
         .package_lines("readme = \"README.md\"")
         .file("README.md", b"The key is under the mat.");
     for package in [&secret, &Package::new("secret-plan", "1.0.0")] {
-        let published = admin.publish(package).await;
-        published.expect_ok("a private crate");
+        admin.publish(package).await.expect_ok("a private crate");
     }
     let readers = Some(r#"{"readers": []}"#.into());
-    let limited = admin.send(Method::PUT, "/api/v1/limits/secret-*", readers);
-    limited.await.expect_ok("a reading limit");
+    admin.send(Method::PUT, "/api/v1/limits/secret-*", readers).await.expect_ok("a reading limit");
 
     let bob = admin.publisher("bob").await;
     let are_alike = async |hidden: &str, free: &str, status: u16| {
@@ -172,12 +166,11 @@ async fn hidden_crates_look_like_missing_ones_of_the_upstream() {
                 (answer.status, text)
             };
             assert_eq!(seen(&hidden), seen(&free));
-            assert_eq!(free.status, status, "{}", free.text());
+            free.expect_status(status);
         }
     };
     are_alike("secret-key", "vacant-key", 404).await;
-    let private = admin.get(&mirrored_index_path("secret-key")).await;
-    assert_eq!(private.status, 403, "{}", private.text());
+    admin.get(&mirrored_index_path("secret-key")).await.expect_status(403);
     upstream.reply("/", Reply::status(500));
     are_alike("secret-plan", "vacant-plan", 503).await;
     upstream.recover();
@@ -208,8 +201,7 @@ async fn public_pages_do_not_lead_to_private_copies(
         .file("README.md", b"[more](MORE.md)");
     upstream.add(&copy);
     let path = mirrored_crate_path("secret-copy", "1.0.0");
-    let stored = bob.send(Method::HEAD, &path, None).await;
-    stored.expect_ok("the public crate");
+    bob.send(Method::HEAD, &path, None).await.expect_ok("the public crate");
     let admin = cluster.admin();
     admin.publish(&copy).await.expect_ok("a private copy");
     let visitor = Visitor::new(&cluster.public_url);
@@ -243,8 +235,7 @@ async fn no_index_opens_private_tarballs(bob: &Client, upstream: &Upstream, secr
         wait_until("the index has the crate", async || bob.get(&path).await.status == 200).await;
         for method in [Method::HEAD, Method::GET] {
             let path = mirrored_crate_path(name, "1.0.0");
-            let refused = bob.send(method.clone(), &path, None).await;
-            assert_eq!(refused.status, 404, "{method} {path}: {}", refused.text());
+            bob.send(method.clone(), &path, None).await.expect_status(404);
         }
         let page = bob.get(&format!("/upstream/crates-io/{name}")).await;
         assert!(!page.text().contains("under the mat"), "{}", page.text());

@@ -35,7 +35,7 @@ async fn redirects_reach_only_named_hosts_and_no_token() {
         upstream.add(&Package::new(name, "1.0.0"));
         upstream.reply(&format!("/crates/{name}/"), Reply::redirect(&url));
         let refused = client.get(&mirrored_crate_path(name, "1.0.0")).await;
-        assert_eq!(refused.status, 502, "{url}: {}", refused.text());
+        refused.expect_status(502);
         assert_eq!(refused.header("x-cache"), Some("upstream-unusable"));
     }
     assert!(other.requests().is_empty(), "{:?}", other.requests());

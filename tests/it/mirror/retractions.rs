@@ -60,7 +60,7 @@ pub(crate) async fn one_answer_removes_nothing(
 
 async fn cargo_explains_the_removal(cluster: &Cluster) {
     let refused = cluster.admin().get(&mirrored_crate_path(NAME, "1.1.0")).await;
-    assert_eq!(refused.status, 403);
+    refused.expect_status(403);
     assert_eq!(refused.header("x-cache"), Some("denied"));
     let message = r#"cannot download removed-crate 1.1.0: rule "removed" refuses it. Run cargo update -p removed-crate. To allow it, run cratekeeper policy allow crates-io/removed-crate@1.1.0 --rule removed --reason TICKET"#;
     let page = format!("{}/upstream/crates-io/{NAME}", cluster.public_url);

@@ -152,8 +152,7 @@ async fn an_exception_outlives_the_next_policy(cluster: &Cluster) {
     cluster.command(&[&allow[..], &["--for", "30d"]].concat()).await;
     let client = cluster.admin();
     client.get(&path).await.expect_ok("the exception");
-    let other = client.get(&mirrored_crate_path("deny-version", "1.2.0")).await;
-    assert_eq!(other.status, 403, "{}", other.text());
+    client.get(&mirrored_crate_path("deny-version", "1.2.0")).await.expect_status(403);
 
     let tried = cluster.apply_policy("rule = []", &["--dry-run"]).await;
     let differences = cluster.apply_policy("rule = []", &[]).await;

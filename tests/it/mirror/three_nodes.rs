@@ -50,10 +50,8 @@ async fn a_node_that_lags_sends_no_private_name(cluster: &Cluster, upstream: &Up
     let slow = &cluster.nodes[lagging];
     slow.hold_up("apply-before-write=sleep(900)").await;
     let own = Package::new(name, "1.0.0");
-    let published = cluster.admin_at(leader).publish(&own).await;
-    published.expect_ok("a private crate");
-    let refused = cluster.admin_at(lagging).get(&mirrored_index_path(name)).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    cluster.admin_at(leader).publish(&own).await.expect_ok("a private crate");
+    cluster.admin_at(lagging).get(&mirrored_index_path(name)).await.expect_status(403);
     slow.disarm().await;
     assert_eq!(upstream.file_requests(name), 0);
 }
@@ -74,7 +72,7 @@ async fn a_node_that_joined_late_is_enough(
 
     // A failure of the upstream must not look like a missing crate.
     let unknown = cluster.admin().get(&mirrored_index_path("never-requested")).await;
-    assert_eq!(unknown.status, 503, "{}", unknown.text());
+    unknown.expect_status(503);
     assert_eq!(unknown.header("x-cache"), Some("upstream-unavailable"));
     assert!(unknown.header("retry-after").is_some());
     let message = unknown.detail();

@@ -91,7 +91,7 @@ async fn a_new_crate_is_found_within_a_minute_of_a_404() {
     let cluster = mirroring_crates(1, &upstream).start().await;
     let (client, path) = (cluster.admin(), mirrored_index_path("brand-new-crate"));
     let missing = client.get(&path).await;
-    assert_eq!(missing.status, 404, "{}", missing.text());
+    missing.expect_status(404);
     assert_eq!(missing.header("x-cache"), Some("upstream-missing"));
     upstream.add(&Package::new("brand-new-crate", "1.0.0"));
     let minute = Duration::from_secs(70);
@@ -110,7 +110,7 @@ async fn a_mirror_waits_until_all_nodes_support_it() {
     let mut cluster = setup.start().await;
     let (client, path) = (cluster.admin(), mirrored_index_path("early-crate"));
     let early = client.get(&path).await;
-    assert_eq!(early.status, 503, "{}", early.text());
+    early.expect_status(503);
     let reason = "mirrors need feature level 3, and the cluster is at level 2; upgrade all nodes, and remove `cluster.feature_level_max`";
     assert!(early.detail().starts_with(reason), "{}", early.text());
     assert!(upstream.requests().is_empty());

@@ -53,7 +53,7 @@ async fn cargo_builds_unusual_tarballs_through_the_mirror() {
     upstream.add_packed(&dangerous, tar.tarball(), "2020-01-01T00:00:00Z");
     let path = mirrored_crate_path("dangerous", "1.0.0");
     let refused = cluster.admin().get(&path).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    refused.expect_status(403);
     let reason = "cannot download dangerous 1.0.0: the tarball contains a symbolic link";
     assert!(refused.detail().starts_with(reason), "{}", refused.text());
 }

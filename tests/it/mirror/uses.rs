@@ -66,7 +66,7 @@ async fn pages_show_mirrored_crates(client: &Client) {
         assert!(shown.contains(part), "{part}: {shown}");
     }
     let missing = client.get("/crates/popluar-crate").await;
-    assert_eq!(missing.status, 404);
+    missing.expect_status(404);
     let similar = "href=\"/upstream/crates-io/popular-crate\"";
     assert!(missing.text().contains(similar), "{}", missing.text());
 }
@@ -83,8 +83,7 @@ async fn replay_lists_the_refused_versions_in_use() {
     let alice = admin.publisher("alice").await;
     let lonely = admin.get(&mirrored_index_path("lonely-crate")).await;
     lonely.expect_ok("a crate that is not downloaded");
-    let used = alice.get(&mirrored_crate_path("popular-crate", "1.0.0")).await;
-    used.expect_ok("a crate in use");
+    alice.get(&mirrored_crate_path("popular-crate", "1.0.0")).await.expect_ok("a crate in use");
     uses_are_recorded(&admin, 1).await;
     pages_show_mirrored_crates(&admin).await;
     let before = admin.sequence().await;

@@ -64,8 +64,7 @@ async fn all_nodes_return_the_same_verdict() {
 async fn read(node: &Client, calm: &Answer, done: &AtomicBool) -> usize {
     let mut reads = 0;
     while !done.load(Ordering::Relaxed) {
-        let answer = get_again(node, calm, "calm-crate").await;
-        assert_eq!(answer.status, 304, "{}", answer.text());
+        get_again(node, calm, "calm-crate").await.expect_status(304);
         reads += 1;
     }
     reads

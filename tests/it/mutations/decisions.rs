@@ -87,8 +87,7 @@ async fn revoked_under_load(stage: Stage) {
             admin.create_token("busy", &scopes).await;
         }
         let path = format!("/api/v1/tokens/{id}");
-        let revoked = admin.delete(&path).await;
-        assert_eq!(revoked.status, 200, "{}", revoked.text());
+        admin.delete(&path).await.expect_status(200);
         for client in clients {
             let one = client.await.expect("a client ends without a complaint");
             responses.acknowledged.extend(one.acknowledged);
@@ -177,16 +176,14 @@ async fn undone_before_the_reply(stage: Stage) {
     let leader = cluster.leader().await;
     let asked = cluster.admin_at((leader + 1) % 3);
     let undoing = cluster.admin_at(leader);
-    let first = undoing.publish(&Package::new("wavering", "1.0.0")).await;
-    first.expect_ok("a publish");
+    undoing.publish(&Package::new("wavering", "1.0.0")).await.expect_ok("a publish");
     cluster.nodes[leader].hold_up("forward-before-reply=1*sleep(3000)").await;
     let yanked = async || undoing.index_lines("wavering").await[0]["yanked"] == json!(true);
     let yank = asked.delete("/api/v1/crates/wavering/1.0.0/yank");
     let undo = async {
         wait_until_within("the yank", Duration::from_secs(10), async || yanked().await).await;
         let path = "/api/v1/crates/wavering/1.0.0/unyank";
-        let undone = undoing.send(Method::PUT, path, None).await;
-        undone.expect_ok("its undoing");
+        undoing.send(Method::PUT, path, None).await.expect_ok("its undoing");
         cluster.transfer_leader((leader + 2) % 3).await;
     };
     let (answer, ()) = tokio::join!(yank, undo);
@@ -200,8 +197,7 @@ async fn many_at_a_follower(stage: Stage) {
     let leader = cluster.leader().await;
     let client = cluster.admin_at((leader + 1) % 3);
     let publish = async |name: String, version: String| {
-        let answer = client.publish(&Package::new(&name, &version)).await;
-        answer.expect_ok("a publish");
+        client.publish(&Package::new(&name, &version)).await.expect_ok("a publish");
     };
     publish("shared".to_owned(), "1.0.0".to_owned()).await;
     for round in 1..=ROUNDS {
@@ -223,8 +219,7 @@ async fn stale_leader(stage: Stage) {
     let leader = cluster.leader().await;
     let admin = cluster.admin_at(leader);
     let (owner, other) = (admin.publisher("owner").await, admin.publisher("other").await);
-    let first = owner.publish(&Package::new("shared", "1.0.0")).await;
-    first.expect_ok("the first publish");
+    owner.publish(&Package::new("shared", "1.0.0")).await.expect_ok("the first publish");
     // The node accepts this request before the pause, and executes it afterwards.
     admin.create_account("third", "publisher").await;
     let late = json!({"users": ["third"]}).to_string();
@@ -237,8 +232,7 @@ async fn stale_leader(stage: Stage) {
     let path = "/api/v1/crates/shared/owners";
     let body = json!({"users": ["other"]}).to_string();
     let added = there.with_token(owner.token());
-    let added = added.send(Method::PUT, path, Some(body.into())).await;
-    added.expect_ok("another owner");
+    added.send(Method::PUT, path, Some(body.into())).await.expect_ok("another owner");
     let scopes = json!({"name": "fresh", "scopes": ["publish-update"]});
     let (_, fresh) = there.create_token("other", &scopes).await;
     cluster.nodes[leader].process().signal("CONT");
@@ -301,8 +295,7 @@ async fn no_majority(stage: Stage) {
     cluster.nodes[slow].hold_up("log-before-sync=sleep(20000)").await;
     let package = Package::new("waited-for", "1.0.0");
     let patient = tokio::time::timeout(Duration::from_secs(12), publisher.publish(&package));
-    let answer = patient.await.expect("a client is kept waiting");
-    assert_eq!(answer.status, 503, "{}", answer.text());
+    patient.await.expect("a client is kept waiting").expect_status(503);
     cluster.nodes[slow].disarm().await;
     cluster.nodes[dead].start_and_wait().await;
     // The result of the first attempt was unknown, so the client retries.

@@ -70,8 +70,7 @@ async fn pushed_and_removed(stage: Stage) {
     admin.image("secret/api").push("1.0.0", &secret).await;
     let no_readers = Bytes::from(json!({"readers": []}).to_string());
     let limit = "/api/v1/limits/image:secret/api";
-    let limited = admin.send(Method::PUT, limit, Some(no_readers)).await;
-    limited.expect_ok("a reading limit");
+    admin.send(Method::PUT, limit, Some(no_readers)).await.expect_ok("a reading limit");
 
     let index = small_index(2);
     image.push("all", &index).await;
@@ -138,7 +137,7 @@ async fn days_pass(stage: Stage) {
     let create = ["backup", "create", "--to", place];
     registry.cluster.command(&create).await;
     let path = format!("manifests/{}", content.digest());
-    assert_eq!(image.delete(&path).await.status, 202);
+    image.delete(&path).await.expect_status(202);
     registry.sweep_after(52 * HOUR).await;
     let verify = ["backup", "verify", place, "--tarballs"];
     let verified = registry.run(&verify).await;

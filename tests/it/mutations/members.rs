@@ -90,8 +90,7 @@ async fn removed(stage: Stage) {
     let id = id_of(&cluster, leader, place).await;
     cluster.nodes[place].kill();
     let path = format!("/api/v1/cluster/members/{id}");
-    let removed = cluster.admin_at(leader).delete(&path).await;
-    assert_eq!(removed.status, 200, "{}", removed.text());
+    cluster.admin_at(leader).delete(&path).await.expect_status(200);
     cluster.nodes[place].start();
     let ended = cluster.nodes[place].ended(Duration::from_secs(30)).await;
     assert!(!ended.success());
@@ -124,8 +123,7 @@ async fn one_too_many(stage: Stage) {
     let published = tokio::time::timeout(Duration::from_secs(20), publishing).await;
     let published = published.expect("two of three nodes run, and agree on nothing any more");
     published.expect_ok("a publish");
-    let answer = answered.expect("it is answered").expect("it is answered");
-    assert_eq!(answer.status, 409, "{}", answer.text());
+    answered.expect("it is answered").expect("it is answered").expect_status(409);
 }
 
 fn small_snapshots() -> Setup {

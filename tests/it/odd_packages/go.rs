@@ -98,8 +98,7 @@ async fn go_sums_survive_an_import() {
 
     let newer = zip(&[("go.mod", VENDORING), ("a.go", "package vendoring\n")]);
     let path = "/go/example.com/vendoring/@v/v1.1.0.zip";
-    let published = registry.admin.send(Method::PUT, path, Some(newer.into()));
-    assert_eq!(published.await.status, 201);
+    registry.admin.send(Method::PUT, path, Some(newer.into())).await.expect_status(201);
     let versions = user.ok("cd app; go list -m -versions example.com/vendoring").await;
     versions.says(&["v1.0.0 v1.1.0"]);
     let fork = zip(&[("go.mod", ORIGINAL)]);

@@ -69,8 +69,8 @@ async fn maven_resolves_what_the_old_repository_has_served() {
     };
     let later = |ending: &str| format!("plain/1-SNAPSHOT/plain-1-SNAPSHOT.{ending}");
     let described = pom("com.acme", "plain", "1-SNAPSHOT", "");
-    assert_eq!(put(&later("pom"), described).await.status, 201);
-    assert_eq!(put(&later("jar"), "later".to_owned()).await.status, 201);
+    put(&later("pom"), described).await.expect_status(201);
+    put(&later("jar"), "later".to_owned()).await.expect_status(201);
     assert_eq!(get(&later("jar")).await, "later");
     let builds = get("plain/1-SNAPSHOT/maven-metadata.xml").await;
     assert_eq!(texts(&builds, "buildNumber"), ["1"]);

@@ -30,10 +30,8 @@ async fn npm_installs_what_the_old_document_has_listed() {
     assert!(found.contains(r#""name":"JSONStream""#), "{found}");
 
     let admin = &registry.admin;
-    let later = admin.publish(&NpmPackage::new("JSONStream", "1.1.0")).await;
-    later.expect_ok("a later version");
-    let refused = admin.publish(&NpmPackage::new("@acme/Other", "1.0.0")).await;
-    assert_eq!(refused.status, 400, "{}", refused.text());
+    admin.publish(&NpmPackage::new("JSONStream", "1.1.0")).await.expect_ok("a later version");
+    admin.publish(&NpmPackage::new("@acme/Other", "1.0.0")).await.expect_status(400);
 
     let Some(network) = registry.network(&["npm"]).await else {
         return;

@@ -31,8 +31,7 @@ async fn python_files_are_listed_as_in_the_old_index() {
     let legacy =
         |content: &[u8]| Old::new(ID, "1.0-final").file("Acme.Kit-1.0-final.tar.gz", content);
     registry.import(&legacy(&source)).await;
-    let replaced = registry.try_import(&legacy(&Tar::new().tarball())).await;
-    assert_eq!(replaced.status, 409, "{}", replaced.text());
+    registry.try_import(&legacy(&Tar::new().tarball())).await.expect_status(409);
     let mut both = Old::new(ID, "1.1")
         .file("Acme.Kit-1.1.tar.gz", &source)
         .file("Acme.Kit-1.1.zip", zip(&[("setup.py", "")]));

@@ -100,7 +100,7 @@ async fn old_tokens_read_only_what_the_old_registry_confirms() {
     node.set("old_tokens.last_day", "2020-01-31");
     node.start_and_wait().await;
     let late = nexus(&cluster, VALID).get(LIST).await;
-    assert_eq!(late.status, 401);
+    late.expect_status(401);
     assert!(late.text().contains("until 2020-01-31"), "{}", late.text());
 }
 
@@ -123,7 +123,7 @@ async fn one_check_opens_packages_without_a_limit(cluster: &Cluster, old: &Token
     let (client, before) = (nexus(cluster, VALID), old.requests(VALID));
     let answers = join_all((0..20).map(|_| client.get(LIST))).await;
     for answer in answers {
-        assert_eq!(answer.status, 200, "{}", answer.text());
+        answer.expect_status(200);
         assert_eq!(answer.header("cache-control"), Some("private, no-cache"));
     }
     assert_reads(&client, "secret", 404).await;
@@ -141,7 +141,7 @@ async fn one_check_opens_packages_without_a_limit(cluster: &Cluster, old: &Token
     let old_host = Client::new(&super::url(cluster, "nexus"), VALID);
     for elsewhere in [cluster.admin().with_token(VALID), old_host] {
         for path in [LIST, "/api/v1/crates", "/index/config.json"] {
-            assert_eq!(elsewhere.get(path).await.status, 401, "{path}");
+            elsewhere.get(path).await.expect_status(401);
         }
     }
     old.answer(|_| Reply::status(502));

@@ -47,8 +47,7 @@ pub(crate) async fn no_one_finds_hidden_packages(cluster: &Cluster) {
     let pull = token_for(&admin, "alice", pull).await;
     for format in FORMATS {
         for (client, name) in [(&alice, HIDDEN), (&bob, "visible")] {
-            let published = client.publish_sample(format, name).await;
-            assert!(published.status < 300, "{format}: {}", published.text());
+            client.publish_sample(format, name).await.expect_success();
         }
         assert_hidden(&pull, format, "403").await;
         assert_pages_hide_it(cluster, &pull, format).await;
@@ -137,15 +136,12 @@ async fn versions_of_all_formats_are_yanked_and_removed_on_pages() {
     let admin = cluster.admin();
     let owner = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let anyone = owner.with_token(NO_TOKEN);
-    let krate = admin.publish(&Package::new("kit", "1.0.0")).await;
-    krate.expect_ok("a crate");
-    let yanked = admin.delete("/api/v1/crates/kit/1.0.0/yank").await;
-    yanked.expect_ok("a yank");
+    admin.publish(&Package::new("kit", "1.0.0")).await.expect_ok("a crate");
+    admin.delete("/api/v1/crates/kit/1.0.0/yank").await.expect_ok("a yank");
     let crates = anyone.get("/search?q=format:crate").await.text();
     assert!(crates.contains("href=\"/crates/kit\""), "{crates}");
     for format in FORMATS {
-        let published = admin.publish_sample(format, "kit").await;
-        assert!(published.status < 300, "{format}: {}", published.text());
+        admin.publish_sample(format, "kit").await.expect_success();
         let id = sample_id(format, "kit");
         let state = async || {
             let package = admin.get(&format!("/api/v1/package?id={id}")).await;
@@ -156,8 +152,7 @@ async fn versions_of_all_formats_are_yanked_and_removed_on_pages() {
         let (version, ..) = state().await;
         let warning = json!({"yanked": false, "message": "use another one"}).to_string();
         let path = format!("/api/v1/package/version?id={id}&version={version}");
-        let warned = admin.send(Method::PATCH, &path, Some(warning.into())).await;
-        warned.expect_ok("a warning");
+        admin.send(Method::PATCH, &path, Some(warning.into())).await.expect_ok("a warning");
 
         let page = format!("/packages/{id}?tab=versions");
         let button = format!("name=\"yank\" value=\"{version}\"");
@@ -175,8 +170,7 @@ async fn versions_of_all_formats_are_yanked_and_removed_on_pages() {
             (undo, "usable", "use another one"),
             (unyank, "usable", ""),
         ] {
-            let sent = owner.submit(&page, form).await;
-            assert_eq!(sent.status, 303, "{format}: {}", sent.text());
+            owner.submit(&page, form).await.expect_status(303);
             let expected = (version.clone(), expected.to_owned(), message.to_owned());
             assert_eq!(state().await, expected, "{format}, {form:?}");
             // Owners find a package even if nothing in it can be used.
@@ -184,13 +178,11 @@ async fn versions_of_all_formats_are_yanked_and_removed_on_pages() {
             let list = anyone.get(&list).await.expect_ok("a list").text();
             assert!(list.contains(&format!("href=\"/packages/{id}\"")), "{list}");
         }
-        let refused = anyone.submit(&page, yank).await;
-        assert_eq!(refused.status, 401, "{}", refused.text());
+        anyone.submit(&page, yank).await.expect_status(401);
 
         let page = format!("/packages/{id}?version={version}");
         let removal = [("remove", &*version), ("reason", "a secret")];
-        let removed = owner.submit(&page, &removal).await;
-        assert_eq!(removed.status, 303, "{format}: {}", removed.text());
+        owner.submit(&page, &removal).await.expect_status(303);
         let expected = (version, "removed".to_owned(), "a secret".to_owned());
         assert_eq!(state().await, expected, "{format}");
         let shown = owner.get(&page).await.expect_ok(&page).text();
@@ -212,8 +204,7 @@ async fn patterns_for_crates_match_no_package() {
     let bob = publisher(&admin, "bob").await;
     for format in FORMATS {
         for (owner, name) in [(&alice, "kit"), (&bob, "kin")] {
-            let published = owner.publish_sample(format, name).await;
-            assert!(published.status < 300, "{format}: {}", published.text());
+            owner.publish_sample(format, name).await.expect_success();
         }
     }
     pipelines_own_packages_of_their_creator(&alice).await;

@@ -85,8 +85,7 @@ async fn fetch_public_packages(
 
     crates.add(&Package::new("serde", "1.0.0"));
     let tarball = mirrored_crate_path("serde", "1.0.0");
-    let stored = cluster.admin().send(Method::HEAD, &tarball, None).await;
-    stored.expect_ok("a mirrored crate");
+    cluster.admin().send(Method::HEAD, &tarball, None).await.expect_ok("a mirrored crate");
     vec![npm_tarball_path(&package), tarball]
 }
 
@@ -94,8 +93,7 @@ async fn fetch_public_packages(
 async fn publish_own_packages(admin: &Client) -> Vec<String> {
     let mut all = vec![format!("{CRATE}/download"), DOCS.to_owned()];
     for format in FORMATS {
-        let published = admin.publish_sample(format, "kit").await;
-        assert!(published.status < 300, "{format}: {}", published.text());
+        admin.publish_sample(format, "kit").await.expect_success();
         all.extend(sample_paths(format, "kit"));
     }
     let package = Package::new("anvils", "1.0.0");
@@ -159,7 +157,7 @@ async fn remove_own_packages(admin: &Client) {
     let blobs = content.blobs.iter().map(|blob| digest_of(blob));
     let paths = blobs.map(|digest| format!("blobs/{digest}"));
     for path in [manifest].into_iter().chain(paths) {
-        assert_eq!(image.delete(&path).await.status, 202, "{path}");
+        image.delete(&path).await.expect_status(202);
     }
 }
 

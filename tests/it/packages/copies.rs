@@ -19,14 +19,12 @@ const NAMES: [&str; 2] = ["kit", "tool"];
 async fn publish_all(admin: &Client) {
     for format in FORMATS {
         for name in NAMES {
-            let published = admin.publish_sample(format, name).await;
-            assert!(published.status < 300, "{format}: {}", published.text());
+            admin.publish_sample(format, name).await.expect_success();
         }
     }
     let yank = json!({"yanked": true, "message": "leaks sockets"}).to_string();
     let path = "/api/v1/package/version?id=npm:@acme/tool&version=1.0.0";
-    let yanked = admin.send(Method::PATCH, path, Some(yank.into())).await;
-    yanked.expect_ok("a yank");
+    admin.send(Method::PATCH, path, Some(yank.into())).await.expect_ok("a yank");
 }
 
 /// Returns all that clients can read about the packages, with its ETags.
@@ -70,8 +68,7 @@ const DOCS: &str = "/docs/anvils/1.0.0/anvils/";
 async fn publish_the_rest(admin: &Client) -> ImageContent {
     let package = Package::new("anvils", "1.0.0");
     admin.publish(&package).await.expect_ok("a crate");
-    let stored = admin.store_docs("anvils/1.0.0", docs_archive(&[])).await;
-    stored.expect_ok("documentation");
+    admin.store_docs("anvils/1.0.0", docs_archive(&[])).await.expect_ok("documentation");
     let image = small_image(1);
     admin.image("acme/api").push("1.0", &image).await;
     image
@@ -83,8 +80,7 @@ async fn publish_a_secret(admin: &Client) -> String {
     admin.publish(&package).await.expect_ok("a crate");
     let reason = json!({"reason": "contains a password"}).to_string();
     let path = "/api/v1/crates/secret/1.0.0";
-    let removed = admin.send(Method::DELETE, path, Some(reason.into())).await;
-    removed.expect_ok("a removal");
+    admin.send(Method::DELETE, path, Some(reason.into())).await.expect_ok("a removal");
     Checksum::of(&package.tarball()).to_string()
 }
 

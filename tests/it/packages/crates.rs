@@ -16,8 +16,7 @@ async fn start() -> (Cluster, Client) {
     let cluster = serving_all_formats(1).start().await;
     let alice = cluster.admin().publisher("alice").await;
     for version in VERSIONS {
-        let published = alice.publish(&Package::new(NAME, version)).await;
-        published.expect_ok(version);
+        alice.publish(&Package::new(NAME, version)).await.expect_ok(version);
     }
     (cluster, alice)
 }
@@ -98,14 +97,11 @@ async fn a_crate_has_the_same_versions_as_a_package_and_in_the_index() {
             assert_states(&alice, ["usable", "usable", state, "usable"]).await;
         }
     }
-    let missing = alice.get(&about("", "&reference=9.0.0")).await;
-    assert_eq!(missing.status, 404, "{}", missing.text());
+    alice.get(&about("", "&reference=9.0.0")).await.expect_status(404);
 
-    let by_cargo = alice.delete(&format!("{CRATE}/1.0.0/yank")).await;
-    by_cargo.expect_ok("a yank");
+    alice.delete(&format!("{CRATE}/1.0.0/yank")).await.expect_ok("a yank");
     let reason = json!({"reason": "a secret"});
-    let removed = change(&cluster.admin(), Method::DELETE, "1.2.0", reason).await;
-    removed.expect_ok("a removal");
+    change(&cluster.admin(), Method::DELETE, "1.2.0", reason).await.expect_ok("a removal");
     assert_states(&alice, ["usable", "removed", "usable", "yanked"]).await;
     assert_ne!(alice.download(NAME, "1.2.0").await.status, 200);
 
@@ -126,7 +122,7 @@ async fn a_yank_of_a_crate_with_a_message_changes_nothing() {
     for yanked in [true, false] {
         let settings = json!({"yanked": yanked, "message": "leaks sockets"});
         let refused = change(&alice, Method::PATCH, "1.0.0", settings).await;
-        assert_eq!(refused.status, 400, "{}", refused.text());
+        refused.expect_status(400);
         let reason = refused.detail();
         assert!(reason.contains("cannot keep a message"), "{reason}");
     }
@@ -170,8 +166,7 @@ async fn a_crate_has_the_same_owners_and_history_as_a_package() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_list_of_packages_has_crates_only_on_request() {
     let (cluster, alice) = start().await;
-    let published = cluster.admin().publish_sample("npm", "anvil").await;
-    assert!(published.status < 300, "{}", published.text());
+    cluster.admin().publish_sample("npm", "anvil").await.expect_success();
     for (query, expected) in [
         ("", &["npm:@acme/anvil"][..]),
         ("anvil", &["npm:@acme/anvil"]),

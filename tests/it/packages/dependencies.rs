@@ -16,7 +16,7 @@ async fn publish_both(client: &Client, format: &str) {
             .publish(&TestPackage::sample(format, "app").needs(TestPackage::sample(format, "kit")))
             .await,
     ] {
-        assert!(published.status < 300, "{format}: {}", published.text());
+        published.expect_success();
     }
 }
 
@@ -51,8 +51,7 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
         let needed = open(&bobs, &kit, "dependents").await;
         assert!(!needed.contains(&app), "{format}: {needed}");
         assert_eq!(sees(&alices).await, (true, true), "{format}");
-        let opened = admin.delete(&format!("/api/v1/limits/{app}")).await;
-        opened.expect_ok("no limit");
+        admin.delete(&format!("/api/v1/limits/{app}")).await.expect_ok("no limit");
         admin.hide(&kit).await;
         let needs = open(&bobs, &app, "dependencies").await;
         // The name is part of the public package, but nothing says that it exists here.
@@ -60,8 +59,7 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
     }
     // Only the newest version counts, also after the page was opened.
     let current = NpmPackage::new("@acme/app", "1.1.0");
-    let published = alice.publish(&current).await;
-    published.expect_ok("a version without dependencies");
+    alice.publish(&current).await.expect_ok("a version without dependencies");
     let needed = open(&alices, &sample_id("npm", "kit"), "dependents").await;
     assert!(needed.contains("No npm package"), "{needed}");
     pages_say_who_uses_old_versions(&admin, &alice, [&alices, &bobs]).await;
@@ -147,8 +145,8 @@ async fn files_can_be_downloaded_on_pages() {
     let file = visitor.get(&path).await.expect_ok("a file");
     assert_eq!(file.body, second.tarball());
     assert_eq!(file.header("content-type"), Some("application/octet-stream"));
-    assert_eq!(anyone.get(&path).await.status, 401);
-    assert_eq!(visitor.get(&path.replace("ui-1", "no-1")).await.status, 404);
+    anyone.get(&path).await.expect_status(401);
+    visitor.get(&path.replace("ui-1", "no-1")).await.expect_status(404);
 
     let changes = open(&visitor, ui, "dependencies").await;
     for part in ["This version needs Node.js &gt;=20.", "Not needed any more since 1.0.0: old."] {

@@ -40,7 +40,7 @@ async fn a_nearly_full_volume_refuses_only_uploads() {
     large_uploads_leave_nothing(&cluster, &disk).await;
     admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a small crate");
     for format in FORMATS {
-        assert!(admin.publish_sample(format, "kit").await.status < 300, "{format}");
+        admin.publish_sample(format, "kit").await.expect_success();
     }
     let image = admin.image("acme/kit");
     image.push("1", &small_image(1)).await;
@@ -57,8 +57,7 @@ async fn a_nearly_full_volume_refuses_only_uploads() {
     new_public_file_arrives(&admin, &debian, "pool/second_1.0.orig.bin").await;
 
     for path in [format!("blobs/{layer}"), format!("manifests/{}", small_image(1).digest())] {
-        let answer = image.delete(&path).await;
-        assert_eq!(answer.status, 202, "{path}: {}", answer.text());
+        image.delete(&path).await.expect_status(202);
     }
     cluster.command(&["package", "remove", "anvils", "1.0.0"]).await;
     for (format, version) in FORMATS.iter().zip(["1.0.0", "1.0", "1.0", "v1.0.0", "1.0.0", "1.0.0"])
@@ -99,8 +98,7 @@ async fn uploads_can_use_the_space_above_the_reserve(admin: &Client) {
         let content = Some(vec![7; 5 * MIB].into());
         admin.try_send(method, path, content, &[]).await.expect(path)
     };
-    let file = send(Method::PUT, "/maven/com/acme/large/1.0/large-1.0.bin").await;
-    assert!(file.status < 300, "{}", file.text());
+    send(Method::PUT, "/maven/com/acme/large/1.0/large-1.0.bin").await.expect_success();
 
     let layer = admin.image("acme/kit").begin_upload().await.expect("an address");
     let first = send(Method::PATCH, &layer).await;

@@ -227,8 +227,7 @@ async fn retractions_survive_a_yank(registry: &Registry, alice: &PackageUser) {
     assert_eq!(user.ok(latest).await.stdout, "v1.2.1\n");
     let yank = "/api/v1/package/version?id=go:example.com/acme/kit&version=v1.2.1";
     let body = json!({"yanked": true}).to_string();
-    let yanked = registry.admin.send(Method::PATCH, yank, Some(body.into()));
-    yanked.await.expect_ok("a yank");
+    registry.admin.send(Method::PATCH, yank, Some(body.into())).await.expect_ok("a yank");
     assert_eq!(user.ok(latest).await.stdout, "v1.0.0\n");
 }
 
@@ -273,8 +272,7 @@ async fn branches_and_commits_are_found(registry: &Registry, alice: &PackageUser
     // After "not found", `go` would ask the next proxy for the branch.
     let path = format!("/api/v1/package/version?id=go:{module}&version={version}");
     let reason = json!({"reason": "a secret"}).to_string().into();
-    let removed = registry.admin.send(Method::DELETE, &path, Some(reason));
-    removed.await.expect_ok("a removal");
+    registry.admin.send(Method::DELETE, &path, Some(reason)).await.expect_ok("a removal");
     let branch = format!("go get {module}@main");
     user.refused(&branch, &["removed by an administrator"]).await;
 
@@ -309,7 +307,7 @@ async fn invalid_go_modules_are_refused_on_one_node() {
     }
     // `go` tries the next proxy only after a 404.
     for path in ["kit/@v/list", "example.com/kit/@v/list", "sumdb/sum.example.org/supported"] {
-        assert_eq!(admin.get(&format!("/go/{path}")).await.status, 404, "{path}");
+        admin.get(&format!("/go/{path}")).await.expect_status(404);
     }
 }
 

@@ -89,7 +89,7 @@ async fn builds_of_a_snapshot_replace_each_other() {
 
     // Until the second build is complete, nothing of it is listed.
     let jar = format!("{version}/kit-{}.jar", second.build);
-    assert_eq!(put(&alice, &jar, "half").await.status, 201);
+    put(&alice, &jar, "half").await.expect_status(201);
     assert_eq!(builds().await.0, "1");
     assert_eq!(get(&alice, &jar).await.text(), "half");
     let third = Deployment { build: "1.1-20261222.111501-2".to_owned(), ..second };
@@ -119,12 +119,11 @@ async fn builds_of_a_snapshot_replace_each_other() {
     let path = format!("/api/v1/package/version?id=maven:com.acme:kit&version={version}");
     let reason = json!({"reason": "a secret"}).to_string();
     let admin = cluster.admin();
-    let removed = admin.send(Method::DELETE, &path, Some(reason.into()));
-    removed.await.expect_ok("a removal");
-    assert_eq!(get(&alice, &jar).await.status, 404);
+    admin.send(Method::DELETE, &path, Some(reason.into())).await.expect_ok("a removal");
+    get(&alice, &jar).await.expect_status(404);
     third.send(&alice, MAVEN_3_SNAPSHOT).await;
     assert_eq!(builds().await.0, "2");
-    assert_eq!(get(&alice, &jar).await.status, 404);
+    get(&alice, &jar).await.expect_status(404);
 
     Deployment::release("1.0").send(&alice, MAVEN_3).await;
     assert_eq!(versions(&alice).await, ["1.0", version]);
@@ -140,7 +139,7 @@ async fn a_retried_upload_does_not_mix_two_deployments() {
         [("pom", &*pom), ("jar", "first"), ("jar", "first"), ("pom", &pom), ("jar", "second")]
     {
         let path = format!("1-SNAPSHOT/kit-1-SNAPSHOT.{ending}");
-        assert_eq!(put(&alice, &path, content).await.status, 201);
+        put(&alice, &path, content).await.expect_status(201);
     }
     let list = get(&alice, "1-SNAPSHOT/maven-metadata.xml").await.text();
     let jar = format!("1-SNAPSHOT/kit-{}.jar", texts(&list, "value")[0]);
@@ -230,11 +229,10 @@ async fn hashes_belong_to_what_they_describe() {
     let sha512 = get(&alice, &format!("{jar}.sha512")).await.text();
     assert_eq!(sha512.as_bytes(), release.content_of(&format!("{jar}.sha512")));
     let wrong = put(&alice, &format!("{jar}.sha1"), "cafe").await;
-    assert_eq!(wrong.status, 400);
+    wrong.expect_status(400);
     assert!(wrong.text().contains("but the client has sent `cafe`"), "{}", wrong.text());
     // Some clients send the hash first.
-    let early = put(&alice, "1.0/kit-1.0-docs.zip.sha1", "cafe").await;
-    assert_eq!(early.status, 201, "{}", early.text());
+    put(&alice, "1.0/kit-1.0-docs.zip.sha1", "cafe").await.expect_status(201);
     let mistyped = put(&alice, "kit-1.0.jar", "x").await;
     assert!(
         mistyped.text().contains("expected GROUP/ARTIFACT/VERSION/FILE"),
@@ -260,18 +258,17 @@ async fn copies_plugins_signatures_and_hashes_can_be_deployed() {
         let path = format!("{KIT}/{version}/kit-{version}.pom");
         let headers = [("user-agent", agent)];
         let sent = alice.try_send(Method::PUT, &path, Some(pom), &headers);
-        assert_eq!(sent.await.expect("an answer").status, 201);
+        sent.await.expect("an answer").expect_status(201);
         let jar = format!("{version}/kit-{version}.jar");
-        assert_eq!(put(&alice, &jar, "jar").await.status, 201);
+        put(&alice, &jar, "jar").await.expect_status(201);
     }
     // The `.module` file of Gradle is still missing.
     assert_eq!(versions(&alice).await, ["1.0"]);
-    let module = put(&alice, "1.1/kit-1.1.module", "{}").await;
-    assert_eq!(module.status, 201);
+    put(&alice, "1.1/kit-1.1.module", "{}").await.expect_status(201);
     assert_eq!(versions(&alice).await, ["1.0", "1.1"]);
 
     let zip = "1.0/kit-1.0-src.zip";
-    assert_eq!(put(&alice, zip, "zip").await.status, 201);
+    put(&alice, zip, "zip").await.expect_status(201);
     let sha512 = get(&alice, &format!("{zip}.sha512")).await.text();
     for (ending, content) in [("sha512", &*sha512), ("sha512.sha1", "cafe")] {
         let sent = put(&alice, &format!("{zip}.{ending}"), content).await;
@@ -281,9 +278,8 @@ async fn copies_plugins_signatures_and_hashes_can_be_deployed() {
     // A repeated deployment signs the same file again.
     let signature = "1.0/kit-1.0.jar.asc";
     for content in ["first", "second"] {
-        assert_eq!(put(&alice, signature, content).await.status, 201);
-        let md5 = put(&alice, &format!("{signature}.md5"), "cafe").await;
-        assert_eq!(md5.status, 201, "{}", md5.text());
+        put(&alice, signature, content).await.expect_status(201);
+        put(&alice, &format!("{signature}.md5"), "cafe").await.expect_status(201);
     }
     assert_eq!(get(&alice, signature).await.text(), "first");
 
@@ -297,27 +293,25 @@ async fn copies_plugins_signatures_and_hashes_can_be_deployed() {
         assert_eq!(alice.get(&list).await.status, 404, "{group}");
     }
     let plugin = "/maven/com/acme/kit-maven-plugin/1.0/kit-maven-plugin-1.0.jar";
-    let sent = alice.send(Method::PUT, plugin, Some("jar".into()));
-    assert_eq!(sent.await.status, 201);
+    alice.send(Method::PUT, plugin, Some("jar".into())).await.expect_status(201);
     let list = alice.get("/maven/com/acme/maven-metadata.xml").await;
     assert_eq!(texts(&list.text(), "prefix"), ["kit"]);
 
     // The mistake is in the URL of the repository.
     let mistaken = alice.get("/com/acme/kit/1.0/kit-1.0.pom").await;
-    assert_eq!(mistaken.status, 400);
+    mistaken.expect_status(400);
     assert!(mistaken.text().contains("/maven/"), "{}", mistaken.text());
 }
 
 /// Only the last request says that there will be no JAR without a classifier.
 async fn a_version_can_lack_a_main_file(cluster: &Cluster, alice: &Client) {
     let pom = Deployment::release("1.2").pom();
-    assert_eq!(put(alice, "1.2/kit-1.2.pom", &pom).await.status, 201);
-    let linux = put(alice, "1.2/kit-1.2-linux.jar", "jar").await;
-    assert_eq!(linux.status, 201);
+    put(alice, "1.2/kit-1.2.pom", &pom).await.expect_status(201);
+    put(alice, "1.2/kit-1.2-linux.jar", "jar").await.expect_status(201);
     assert_eq!(versions(alice).await, ["1.0", "1.1"]);
     let list = "<metadata><versioning><release>1.2</release></versioning></metadata>";
     for _repeated in 0..2 {
-        assert_eq!(put(alice, "maven-metadata.xml", list).await.status, 201);
+        put(alice, "maven-metadata.xml", list).await.expect_status(201);
         assert_eq!(versions(alice).await, ["1.0", "1.1", "1.2"]);
     }
     let visitor = Visitor::new(&cluster.public_url);
@@ -331,8 +325,7 @@ async fn a_version_can_lack_a_main_file(cluster: &Cluster, alice: &Client) {
     assert_eq!(files.map(Vec::len), Some(2), "{listed}");
     let folder = get(alice, "1.2/").await.expect_ok("a folder").text();
     assert_eq!(folder.matches("<a ").count(), 2, "{folder}");
-    let kept = get(alice, "1.2/maven-metadata.xml").await;
-    assert_eq!(kept.status, 404);
+    get(alice, "1.2/maven-metadata.xml").await.expect_status(404);
 
     // Maven 3.8 sends the list before the files with classifiers, and not again.
     let early = Deployment::release("1.3").pom();
@@ -342,7 +335,7 @@ async fn a_version_can_lack_a_main_file(cluster: &Cluster, alice: &Client) {
         ("1.3/kit-1.3-linux.jar", "jar"),
     ] {
         assert_eq!(versions(alice).await, ["1.0", "1.1", "1.2"], "{path}");
-        assert_eq!(put(alice, path, content).await.status, 201);
+        put(alice, path, content).await.expect_status(201);
     }
     assert_eq!(versions(alice).await, ["1.0", "1.1", "1.2", "1.3"]);
 }
@@ -404,12 +397,11 @@ async fn private_artifacts_never_come_from_the_public_repository() {
         (".meta/prefixes.txt", 404),
     ] {
         let found = alice.get(&format!("/maven/{path}")).await;
-        assert_eq!(found.status, expected, "{path}: {}", found.text());
+        found.expect_status(expected);
         assert!(expected != 200 || path.ends_with("sha1") || found.text() == "public", "{path}");
     }
     assert_eq!(versions(&alice).await, ["1.0"]);
-    let hidden = anonymous.get("/maven/com/acme/hidden/1.0/hidden-1.0.jar");
-    assert_eq!(hidden.await.status, 401);
+    anonymous.get("/maven/com/acme/hidden/1.0/hidden-1.0.jar").await.expect_status(401);
     for (path, has_credential) in public.requests() {
         let is_shared = path.starts_with("com/acme/open/") || path.starts_with("com/acme/shared/");
         let is_private = path.contains("acme") && !is_shared;
@@ -422,25 +414,21 @@ async fn private_artifacts_never_come_from_the_public_repository() {
 async fn hide_names(cluster: &Cluster) {
     let admin = cluster.admin();
     let hidden = "/maven/com/acme/hidden/1.0/hidden-1.0.txt";
-    let sent = admin.send(Method::PUT, hidden, Some("text".into())).await;
-    assert_eq!(sent.status, 201, "{}", sent.text());
+    admin.send(Method::PUT, hidden, Some("text".into())).await.expect_status(201);
     let limit = "/api/v1/limits/maven:com.acme:hidden";
     let no_readers = json!({"readers": []}).to_string().into();
-    let limited = admin.send(Method::PUT, limit, Some(no_readers)).await;
-    limited.expect_ok("a reading limit");
+    admin.send(Method::PUT, limit, Some(no_readers)).await.expect_ok("a reading limit");
 }
 
 /// Leaves a group and an artifact of the company to the public repository, and the name of a removed copy of a public plugin.
 async fn give_names_back(cluster: &Cluster) {
     let copy = "/maven/org/example/lib-maven-plugin/1.0/lib-maven-plugin-1.0.jar";
     let admin = cluster.admin();
-    let sent = admin.send(Method::PUT, copy, Some("jar".into())).await;
-    assert_eq!(sent.status, 201, "{}", sent.text());
+    admin.send(Method::PUT, copy, Some("jar".into())).await.expect_status(201);
     let plugin = "maven:org.example:lib-maven-plugin";
     let removal = format!("/api/v1/package/version?id={plugin}&version=1.0");
     let reason = json!({"reason": "a copy"}).to_string().into();
-    let removed = admin.send(Method::DELETE, &removal, Some(reason)).await;
-    removed.expect_ok("a removal");
+    admin.send(Method::DELETE, &removal, Some(reason)).await.expect_ok("a removal");
     for name in ["maven:com.acme.open", "maven:com.acme:shared", plugin] {
         cluster.command(&["namespace", "claim", name, "--public"]).await;
     }
@@ -461,16 +449,15 @@ async fn clients_without_a_token_are_asked_for_one() {
     let readers = json!({"readers": ["alice"]}).to_string();
     let limits = "/api/v1/limits/maven:com.acme:*";
     let admin = cluster.admin();
-    let limited = admin.send(Method::PUT, limits, Some(readers.into()));
-    limited.await.expect_ok("a limit");
+    admin.send(Method::PUT, limits, Some(readers.into())).await.expect_ok("a limit");
     alice.get(&hidden).await.expect_ok("a reader");
     let anonymous = alice.with_token(NO_TOKEN);
     for path in [&hidden, vacant] {
         let asked = anonymous.get(path).await;
         let challenge = asked.header("www-authenticate").unwrap_or_default();
-        assert_eq!(asked.status, 401, "{path}");
+        asked.expect_status(401);
         assert!(challenge.starts_with("Basic"), "{challenge}");
-        assert_eq!(bob.get(path).await.status, 404, "{path}");
+        bob.get(path).await.expect_status(404);
     }
 }
 
@@ -485,8 +472,7 @@ async fn lock_files_survive_a_yank() {
     assert_eq!(versions(&alice).await, ["1.0", "1.1"]);
     let path = "/api/v1/package/version?id=maven:com.acme:kit&version=1.1";
     let yank = json!({"yanked": true, "message": "leaks sockets"});
-    let yanked = alice.send(Method::PATCH, path, Some(yank.to_string().into()));
-    yanked.await.expect_ok("a yank");
+    alice.send(Method::PATCH, path, Some(yank.to_string().into())).await.expect_ok("a yank");
     assert_eq!(versions(&alice).await, ["1.0"]);
     for file in ["jar", "pom", "pom.sha1"] {
         let path = format!("1.1/kit-1.1.{file}");

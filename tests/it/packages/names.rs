@@ -155,7 +155,7 @@ async fn hidden_names_in_a_namespace_are_only_taken() {
         refused(&bob, other, 409, "is already taken").await;
     }
     for path in ["/pypi/simple/acme-lagoon/", "/pypi/simple/acme-vacant/"] {
-        assert_eq!(bob.get(path).await.status, 404, "{path}");
+        bob.get(path).await.expect_status(404);
     }
     assert_eq!(public.requests().len(), 0);
 }
@@ -324,8 +324,7 @@ async fn no_token_publishes_below_a_module_that_requires_pipelines() {
 
     refused(&alice, auth, 403, "which only pipelines can publish").await;
     job.must_publish(auth, "1.0.0").await;
-    let next = alice.publish_version(auth, "1.1.0").await;
-    assert_eq!(next.status, 403, "{}", next.text());
+    alice.publish_version(auth, "1.1.0").await.expect_status(403);
     job.must_publish(auth, "1.1.0").await;
     cluster.assert_explained().await;
 }

@@ -24,8 +24,7 @@ const MODULE: &str = "/go/example.com/acme/old/@v";
 /// Publishes `kit` in these formats, and a crate with documentation. Can be repeated.
 async fn publish_everything(admin: &Client, formats: &[&str]) {
     for format in formats {
-        let published = admin.publish_sample(format, "kit").await;
-        assert!(published.status < 300, "{format}: {}", published.text());
+        admin.publish_sample(format, "kit").await.expect_success();
     }
     let package = Package::new("anvils", "1.0.0");
     admin.publish(&package).await.expect_ok("a crate");
@@ -34,8 +33,7 @@ async fn publish_everything(admin: &Client, formats: &[&str]) {
 
 pub(super) async fn document(admin: &Client, text: &str) {
     let archive = docs_archive(&[("anvils/forge.js", text)]);
-    let stored = admin.store_docs("anvils/1.0.0", archive).await;
-    stored.expect_ok("documentation");
+    admin.store_docs("anvils/1.0.0", archive).await.expect_ok("documentation");
 }
 
 /// Returns what clients get of [`publish_everything`], and at these other paths.
@@ -115,15 +113,13 @@ async fn files_by_checksum_are_served_after_the_level_rises() {
 }
 
 pub(super) async fn put(admin: &Client, path: &str, body: impl Into<Bytes>) {
-    let answer = admin.send(Method::PUT, path, Some(body.into())).await;
-    assert!(answer.status < 300, "{path}: {}", answer.text());
+    admin.send(Method::PUT, path, Some(body.into())).await.expect_success();
 }
 
 pub(super) async fn remove(admin: &Client, id: &str, version: &str) {
     let path = format!("/api/v1/package/version?id={id}&version={version}");
     let reason = json!({"reason": "a mistake"}).to_string();
-    let removed = admin.send(Method::DELETE, &path, Some(reason.into())).await;
-    removed.expect_ok("a removal");
+    admin.send(Method::DELETE, &path, Some(reason.into())).await.expect_ok("a removal");
 }
 
 /// Lets files lose their names in every way. Returns the paths of those that stay.

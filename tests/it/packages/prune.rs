@@ -314,8 +314,7 @@ async fn only_administrators_prune_versions_that_have_not_changed() {
     alice.must_publish(&kit, "1-SNAPSHOT").await;
     let path = format!("/api/v1/package/version?id={kit}&version=1-SNAPSHOT&position={seen}");
     let reason = Some(json!({"reason": "old"}).to_string().into());
-    let removal = admin.send(Method::DELETE, &path, reason).await;
-    assert_eq!(removal.status, 412, "{}", removal.text());
+    admin.send(Method::DELETE, &path, reason).await.expect_status(412);
     assert_eq!(registry.versions(&kit).await, ["1-SNAPSHOT"]);
 }
 

@@ -11,8 +11,7 @@ async fn remove(cluster: &Cluster, id: &str, version: &str) {
     let path = format!("/api/v1/package/version?id={id}&version={version}");
     let reason = json!({"reason": "a secret"}).to_string();
     let admin = cluster.admin();
-    let removed = admin.send(Method::DELETE, &path, Some(reason.into())).await;
-    removed.expect_ok("a removal");
+    admin.send(Method::DELETE, &path, Some(reason.into())).await.expect_ok("a removal");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,8 +55,7 @@ async fn pages_of_packages_show_their_readme() {
         ("gem", "/packages/gem:acme_kit", "<em>Fast</em> tools"),
         ("maven", "/packages/maven:com.acme:kit", "<dd>MIT</dd>"),
     ] {
-        let published = admin.publish_sample(format, "kit").await;
-        assert!(published.status < 300, "{format}: {}", published.text());
+        admin.publish_sample(format, "kit").await.expect_success();
         let page = open(page).await;
         assert!(page.contains(shown), "{page}");
     }
@@ -73,12 +71,12 @@ async fn pages_of_packages_show_their_readme() {
     assert_eq!(logo.body, LOGO);
     let text = visitor.get(&file("docs/API.md")).await.expect_ok("a text");
     sandboxed(&text, "text/plain; charset=utf-8");
-    assert_eq!(visitor.get(&file("other")).await.status, 404);
+    visitor.get(&file("other")).await.expect_status(404);
 
     // A version may have been removed because of what it contains.
     remove(&cluster, "npm:@acme/ui", "1.0.0").await;
     remove(&cluster, "pypi:kit", "1.0").await;
-    assert_eq!(visitor.get(&file("img/logo.png")).await.status, 404);
+    visitor.get(&file("img/logo.png")).await.expect_status(404);
     for page in [format!("{UI}?version=1.0.0"), "/packages/pypi:kit?version=1.0".to_owned()] {
         let page = open(&page).await;
         assert!(page.contains("The readme was removed"), "{page}");

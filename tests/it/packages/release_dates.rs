@@ -16,8 +16,7 @@ async fn programs_find_release_dates_on_one_node() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     for format in FORMATS {
-        let published = admin.publish_sample(format, "kit").await;
-        assert!(published.status < 300, "{format}: {}", published.text());
+        admin.publish_sample(format, "kit").await.expect_success();
         let id = sample_id(format, "kit");
         let package = admin.get(&format!("/api/v1/package?id={id}")).await;
         let package = package.expect_ok(&id).json();
@@ -43,7 +42,7 @@ async fn files_have_dates(admin: &Client, path: &str, published: i64) {
     let parsed = OffsetDateTime::parse(&date.replace("GMT", "+0000"), &Rfc2822);
     assert_eq!(parsed.expect("a time").unix_timestamp(), published, "{path}");
     let etag = whole.header("etag").expect("an ETag").to_owned();
-    assert_eq!(ask(&[("if-none-match", &etag)]).await.status, 304, "{path}");
+    ask(&[("if-none-match", &etag)]).await.expect_status(304);
     // A date has only seconds, so it never decides whether a copy is current.
     for headers in [
         &[("if-modified-since", &*date)][..],
@@ -57,7 +56,7 @@ async fn files_have_dates(admin: &Client, path: &str, published: i64) {
 
 async fn lists_contain_dates(admin: &Client) {
     let jar = admin.send(Method::PUT, "/maven/com/acme/kit/1.0/kit-1.0.jar", Some("jar".into()));
-    assert!(jar.await.status < 300);
+    jar.await.expect_success();
     let year = OffsetDateTime::now_utc().year();
     for (folder, address, name) in [
         ("/maven/com/acme/kit", "kit/1.0/", "1.0/"),
@@ -91,5 +90,5 @@ async fn images_have_dates(admin: &Client) {
     let found = image.send(Method::HEAD, &as_blob, None, &accept).await;
     assert_eq!((found.status, found.header("last-modified")), (200, Some(date)));
     // Clients that push a layer with the same content must not find it.
-    assert_eq!(image.head(&as_blob).await.status, 404);
+    image.head(&as_blob).await.expect_status(404);
 }

@@ -23,7 +23,7 @@ async fn a_former_owner_can_repeat_only_its_own_changes() {
         hand_over(&sample_id(format, "kit"), "alice").await;
         let before = admin.sequence().await;
         assert_accepted(&alice.publish_sample(format, "kit").await);
-        assert_eq!(stranger.publish_sample(format, "kit").await.status, 403);
+        stranger.publish_sample(format, "kit").await.expect_status(403);
         assert_eq!(admin.sequence().await, before, "{format}");
         admin.hide(&sample_id(format, "kit")).await;
         let hidden = alice.publish_sample(format, "kit").await;
@@ -34,7 +34,7 @@ async fn a_former_owner_can_repeat_only_its_own_changes() {
     hand_over(&sample_id("pypi", "tool"), "alice").await;
     let changed = Wheel::new("acme-tool", "1.0").field("Summary", "Another one");
     for wheel in [changed, Wheel::new("acme-tool", "2.0")] {
-        assert_eq!(alice.publish(&wheel).await.status, 403);
+        alice.publish(&wheel).await.expect_status(403);
     }
 
     let [first, second, third] = ["1.0.0", "2.0.0", "3.0.0"].map(|it| Package::new("cogs", it));
@@ -47,10 +47,10 @@ async fn a_former_owner_can_repeat_only_its_own_changes() {
     let before = admin.sequence().await;
     assert_accepted(&with_crates.publish(&second).await);
     assert_accepted(&yank(&with_crates, "1.0.0").await);
-    assert_eq!(with_crates.publish(&third).await.status, 403);
-    assert_eq!(yank(&with_crates, "2.0.0").await.status, 403);
+    with_crates.publish(&third).await.expect_status(403);
+    yank(&with_crates, "2.0.0").await.expect_status(403);
     let unyank = with_crates.send(Method::PUT, "/api/v1/crates/cogs/1.0.0/unyank", None);
-    assert_eq!(unyank.await.status, 403);
+    unyank.await.expect_status(403);
     assert_eq!(admin.sequence().await, before);
 }
 

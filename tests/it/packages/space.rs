@@ -17,8 +17,7 @@ use serde_json::json;
 const DOCS_PAGE: &str = "/docs/anvils/1.0.0/anvils/news.html";
 
 async fn must_publish(client: &Client, format: &str, name: &str) {
-    let published = client.publish_sample(format, name).await;
-    assert!(published.status < 300, "{format}: {}", published.text());
+    client.publish_sample(format, name).await.expect_success();
 }
 
 /// Removes the only version of a package.
@@ -29,8 +28,7 @@ async fn remove(admin: &Client, format: &str, name: &str) {
     let version = versions[0]["version"].as_str().expect("a version");
     let path = format!("/api/v1/package/version?id={id}&version={version}");
     let reason = json!({"reason": "no longer needed"}).to_string();
-    let removed = admin.send(Method::DELETE, &path, Some(reason.into())).await;
-    removed.expect_ok("a removal");
+    admin.send(Method::DELETE, &path, Some(reason.into())).await.expect_ok("a removal");
 }
 
 /// Deploys a build of a snapshot, and returns the path of its file. All builds have the same content.
@@ -38,15 +36,13 @@ async fn deploy(admin: &Client, artifact: &str, build: usize) -> String {
     let file = format!("{artifact}-1.0-20250101.120000-{build}.jar");
     let path = format!("/maven/com/acme/{artifact}/1.0-SNAPSHOT/{file}");
     let content = Bytes::from_static(b"the same classes");
-    let deployed = admin.send(Method::PUT, &path, Some(content)).await;
-    assert_eq!(deployed.status, 201, "{}", deployed.text());
+    admin.send(Method::PUT, &path, Some(content)).await.expect_status(201);
     path
 }
 
 async fn document(admin: &Client, news: &str) {
     let archive = docs_archive(&[("anvils/news.html", news)]);
-    let stored = admin.store_docs("anvils/1.0.0", archive).await;
-    stored.expect_ok("documentation");
+    admin.store_docs("anvils/1.0.0", archive).await.expect_ok("documentation");
 }
 
 async fn download(client: &Client, paths: &[String]) -> Vec<Bytes> {
@@ -60,8 +56,7 @@ async fn download(client: &Client, paths: &[String]) -> Vec<Bytes> {
 /// Publishes a version of each format, documentation and a snapshot build, and returns their objects.
 async fn publish_what_gets_old(registry: &SweptCluster) -> BTreeSet<String> {
     let admin = &registry.admin;
-    let krate = admin.publish(&Package::new("anvils", "1.0.0")).await;
-    krate.expect_ok("a crate");
+    admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
     document(admin, "old").await;
     deploy(admin, "nightly", 1).await;
     assert_eq!(registry.objects().len(), 2);

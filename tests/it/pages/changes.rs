@@ -105,14 +105,13 @@ async fn every_pair_of_versions_has_an_answer(visitor: &Visitor, admin: &Client)
     assert!((page.body.len() as u64) < PAGE_BYTES_MAX);
     let file = changes("1.0.0...1.1.0/src/lib.rs").await.text();
     assert!(file.contains("<ins>+\n+pub fn retry() {\n+}\n</ins>"), "{file}");
-    assert_eq!(changes("1.0.0...1.1.0/src/none.rs").await.status, 404);
+    changes("1.0.0...1.1.0/src/none.rs").await.expect_status(404);
 
     let yank = format!("/api/v1{krate}/0.9.0/yank");
     admin.delete(&yank).await.expect_ok("a yank");
     changes("0.9.0...1.0.0").await.expect_ok("a yanked version");
     let removal = (format!("/api/v1{krate}/0.9.0"), r#"{"reason":""}"#);
-    let removed = admin.send(Method::DELETE, &removal.0, Some(removal.1.into()));
-    removed.await.expect_ok("a removal");
+    admin.send(Method::DELETE, &removal.0, Some(removal.1.into())).await.expect_ok("a removal");
     for (versions, why) in [
         ("0.9.0...1.0.0", "administrator removed version 0.9.0"),
         ("1.0.0...2.0.0", "no version <code>2.0.0</code>"),
@@ -123,7 +122,7 @@ async fn every_pair_of_versions_has_an_answer(visitor: &Visitor, admin: &Client)
         assert!(page.contains(why) && page.contains("<select"), "{versions}: {page}");
     }
     let missing = visitor.get("/crates/acme-htpp/diff/1.0.0...1.1.0").await;
-    assert_eq!(missing.status, 404);
+    missing.expect_status(404);
     assert!(missing.text().contains("href=\"/crates/acme-http\""));
 }
 
@@ -137,8 +136,7 @@ async fn an_update_of_a_mirrored_crate_can_be_read_before_it_is_used() {
     }
     let cluster = mirroring_crates(1, &upstream).start().await;
     let client = cluster.admin();
-    let used = client.get(&mirrored_crate_path("rockets", "1.0.0")).await;
-    used.expect_ok("a mirrored crate");
+    client.get(&mirrored_crate_path("rockets", "1.0.0")).await.expect_ok("a mirrored crate");
 
     let visitor = Visitor::new(&cluster.public_url);
     let krate = "/upstream/crates-io/rockets";
@@ -152,13 +150,12 @@ async fn an_update_of_a_mirrored_crate_can_be_read_before_it_is_used() {
     let shown = visitor.get(&changes).await.expect_ok("the changes").text();
     assert!(shown.contains("VERSION: &amp;str = &quot;1.1.0&quot;"), "{shown}");
     assert_eq!(upstream.tarball_requests(), 2);
-    let missing = visitor.get(&format!("{krate}/diff/1.0.0...7.0.0")).await;
-    assert_eq!(missing.status, 404, "{}", missing.text());
+    visitor.get(&format!("{krate}/diff/1.0.0...7.0.0")).await.expect_status(404);
 
     let refused = json!({ "crate": "rockets", "version": ">=1.1" });
     client.set_rules(json!([{ "name": "they explode", "deny": refused }])).await;
     let refused = visitor.get(&changes).await;
-    assert_eq!(refused.status, 403);
+    refused.expect_status(403);
     let shown = refused.text();
     assert!(shown.contains("they explode") && !shown.contains("VERSION"), "{shown}");
 }

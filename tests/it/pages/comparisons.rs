@@ -89,7 +89,7 @@ async fn assert_files_are_shown(visitor: &Visitor, id: &str, version: &str) {
     let at = |path: &str| format!("{files}&path={path}");
     assert_shows(visitor, &at("src"), &["&amp;path=src/main.txt"]).await;
     assert_shows(visitor, &at("src/new.txt"), &["&lt;new&gt;"]).await;
-    assert_eq!(visitor.get(&at("../src")).await.status, 404);
+    visitor.get(&at("../src")).await.expect_status(404);
     let alone = format!("/packages/{id}?version={version}&file=src/new.txt");
     assert_eq!(visitor.get(&alone).await.text(), "<new>\n");
 }
@@ -104,8 +104,7 @@ async fn assert_removal_hides_files(cluster: &Cluster, id: &str, old: &str, new:
 
     let path = format!("/api/v1/package/version?id={id}&version={new}");
     let reason = json!({"reason": "a secret"}).to_string();
-    let removed = admin.send(Method::DELETE, &path, Some(reason.into())).await;
-    removed.expect_ok("a removal");
+    admin.send(Method::DELETE, &path, Some(reason.into())).await.expect_ok("a removal");
     for query in [
         format!("version={new}"),
         format!("tab=changes&from={old}&version={new}"),
@@ -133,13 +132,12 @@ async fn wheels_are_compared_with_wheels(admin: &Client, visitor: &Visitor) {
     assert_shows(visitor, &format!("{changes}&{source}"), &[".whl</a>", "PKG-INFO"]).await;
     let file = format!("{changes}&{source}&path=src/new.txt");
     assert_shows(visitor, &file, &[&source, "&lt;new&gt;"]).await;
-    let missing = visitor.get(&format!("{changes}&archive=a.whl")).await;
-    assert_eq!(missing.status, 404);
+    visitor.get(&format!("{changes}&archive=a.whl")).await.expect_status(404);
     let files = "/packages/pypi:tools?tab=files";
     assert_shows(visitor, files, &["PKG-INFO", "Look inside"]).await;
     let wheel = format!("{files}&archive={}", Wheel::new("tools", NEW).file_name());
     assert_shows(visitor, &wheel, &[">tools.dist-info/</a>"]).await;
-    assert_eq!(visitor.get(&format!("{files}&archive=a.whl")).await.status, 404);
+    visitor.get(&format!("{files}&archive=a.whl")).await.expect_status(404);
 }
 
 /// Maven accepts any file as a JAR.
@@ -248,8 +246,7 @@ fn zip_with(version: &str, other: (&str, &str)) -> Vec<u8> {
 }
 
 async fn send(admin: &Client, method: Method, path: &str, body: Vec<u8>) {
-    let answer = admin.send(method, path, Some(body.into())).await;
-    assert!(answer.status < 300, "{path}: {}", answer.text());
+    admin.send(method, path, Some(body.into())).await.expect_success();
 }
 
 async fn publish(admin: &Client, format: &str, version: &str) {

@@ -25,14 +25,12 @@ async fn all_formats_have_one_head_and_overview_on_one_node() {
     let cluster = serving_everything().start().await;
     let admin = cluster.admin();
     for version in ["1.0.0", "1.1.0"] {
-        let published = admin.publish(&Package::new("kit", version)).await;
-        published.expect_ok("a crate");
+        admin.publish(&Package::new("kit", version)).await.expect_ok("a crate");
     }
     let image = admin.image("platform/kit");
     image.push("1.0.0", &small_image(1)).await;
     for format in FORMATS {
-        let published = admin.publish_sample(format, "kit").await;
-        assert!(published.status < 300, "{format}: {}", published.text());
+        admin.publish_sample(format, "kit").await.expect_success();
     }
     let owner = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let anyone = owner.with_token(NO_TOKEN);
@@ -72,8 +70,7 @@ async fn a_team_names_its_members(admin: &Client, anyone: &Visitor) {
         ("/api/v1/teams/web/members/hana", None),
         ("/api/v1/crates/kit/owners", Some(r#"{"users":["team:web"]}"#)),
     ] {
-        let changed = admin.send(Method::PUT, path, body.map(Into::into)).await;
-        changed.expect_ok(path);
+        admin.send(Method::PUT, path, body.map(Into::into)).await.expect_ok(path);
     }
     let page = anyone.get("/crates/kit").await.text();
     assert!(page.contains("team:web</a> <p>hana</p>"), "{page}");
@@ -91,8 +88,7 @@ async fn an_npm_page_shows_latest_and_its_malware_on_one_node() {
         let package = package.field("dependencies", json!({"colors": colors}));
         let mut request = package.request();
         request["dist-tags"] = json!({ tag: version });
-        let published = admin.put_json("/npm/@acme%2fui", &request).await;
-        published.expect_ok(version);
+        admin.put_json("/npm/@acme%2fui", &request).await.expect_ok(version);
     }
     let anyone = Visitor::new(&cluster.public_url).with_token(NO_TOKEN);
     let open = async |query: &str| {
@@ -120,8 +116,7 @@ async fn a_page_opens_with_the_highest_release_on_one_node() {
     let cluster = serving_everything().set("policy.osv", osv.url()).start().await;
     for version in ["2.0", "3.0rc1", "1.1"] {
         let wheel = Wheel::new("acme-kit", version);
-        let published = cluster.admin().publish(&wheel).await;
-        published.expect_ok(version);
+        cluster.admin().publish(&wheel).await.expect_ok(version);
     }
     let anyone = Visitor::new(&cluster.public_url);
     let page = anyone.get("/packages/pypi:acme-kit").await.text();

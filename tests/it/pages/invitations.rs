@@ -15,8 +15,7 @@ async fn an_invitation_works_once_and_only_in_a_browser() {
         .set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
-    let team = admin.submit("/admin/teams", &[("name", "smiths")]).await;
-    assert_eq!(team.status, 303, "{}", team.text());
+    admin.submit("/admin/teams", &[("name", "smiths")]).await.expect_status(303);
     // People type capital letters, too.
     let replaced = invite(&admin, "Jane").await;
     let link = invite_on(&admin, "/admin/accounts/jane", "jane").await;
@@ -29,15 +28,15 @@ async fn an_invitation_works_once_and_only_in_a_browser() {
 
     let as_token = cluster.admin().with_token(secret);
     let refused = as_token.get("/index/config.json").await;
-    assert_eq!(refused.status, 401);
+    refused.expect_status(401);
     assert!(refused.detail().contains("this is an invitation"));
     let tokens = "/api/v1/accounts/jane/tokens";
     let more = json!({ "name": "ci", "scopes": ["read"] });
-    assert_eq!(as_token.post(tokens, &more).await.status, 401);
+    as_token.post(tokens, &more).await.expect_status(401);
 
     let anyone = admin.with_token(NO_TOKEN);
     let [first, other] = FORM_IDS;
-    assert_eq!(accept(&anyone, &replaced, first).await.status, 401);
+    accept(&anyone, &replaced, first).await.expect_status(401);
     // Programs that preview links do not use it up.
     for _ in 0..2 {
         anyone.get("/invitation").await.expect_ok("the page");
@@ -46,23 +45,20 @@ async fn an_invitation_works_once_and_only_in_a_browser() {
     assert_eq!(token_in(accept(&anyone, &link, first).await), token, "sent twice");
     assert!(!is_open().await, "jane has accepted");
     let again = accept(&anyone, &link, other).await;
-    assert_eq!(again.status, 401);
+    again.expect_status(401);
     assert!(again.text().contains("This invitation was already used"));
     // After a lost answer, the form that shows the error must still lead to the same token.
     assert!(again.text().contains(&format!("value=\"{other}\"")));
 
     let jane: Client = cluster.admin().with_token(&token);
-    let published = jane.publish(&Package::new("anvils", "1.0.0")).await;
-    published.expect_ok("a crate");
+    jane.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
     let ui = NpmPackage::new("@acme/ui", "1.0.0");
-    let published = jane.publish(&ui).await;
-    published.expect_ok("a package of another format");
+    jane.publish(&ui).await.expect_ok("a package of another format");
     revoke_all_tokens(&admin, &jane).await;
     assert_eq!(accept(&anyone, &link, first).await.status, 401, "revoked");
     let id = next_id(&admin).await;
     let form = [("id", &*id), ("login", "bob"), ("role", "reader"), ("team", "smiths")];
-    let invited = admin.submit("/admin/accounts", &form).await;
-    invited.expect_ok("an invitation to a team");
+    admin.submit("/admin/accounts", &form).await.expect_ok("an invitation to a team");
     let page = admin.get("/teams/smiths").await.text();
     assert!(page.contains("/users/bob"), "{page}");
     invite_to_a_disabled_account(&admin, "/admin/accounts/bob").await;
@@ -93,21 +89,18 @@ async fn revoke_all_tokens(admin: &Visitor, jane: &Client) {
     let ids = tokens.as_array().expect("a list").iter();
     for id in ids.filter_map(|token| token["id"].as_str()) {
         let form = [("change", "revoke"), ("token", id)];
-        let revoked = admin.submit("/admin/accounts/jane", &form).await;
-        assert_eq!(revoked.status, 303, "{}", revoked.text());
+        admin.submit("/admin/accounts/jane", &form).await.expect_status(303);
     }
-    let refused = jane.get("/api/v1/accounts/jane/tokens").await;
-    assert_eq!(refused.status, 401, "{}", refused.text());
+    jane.get("/api/v1/accounts/jane/tokens").await.expect_status(401);
 }
 
 /// Another administrator has just disabled the account, so its page no longer has the form that fails. The reason must still be shown.
 async fn invite_to_a_disabled_account(admin: &Visitor, page: &str) {
-    let disabled = admin.submit(page, &[("change", "disable")]).await;
-    assert_eq!(disabled.status, 303, "{}", disabled.text());
+    admin.submit(page, &[("change", "disable")]).await.expect_status(303);
     let id = next_id(admin).await;
     let form = [("change", "invite"), ("id", &*id)];
     let refused = admin.submit(page, &form).await;
-    assert_eq!(refused.status, 400);
+    refused.expect_status(400);
     let text = refused.text();
     let reason = "The account <code>bob</code> is disabled; enable it before issuing tokens to it.";
     assert!(text.contains(reason), "{text}");

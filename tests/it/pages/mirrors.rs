@@ -30,7 +30,7 @@ async fn the_last_refusal_is_visible_at_first_sight() {
     let denial = ["policy", "deny", "npm/is-odd@3.0.1", "--reason", "SEC-77"];
     cluster.command(&denial).await;
     let alice = cluster.admin().publisher("alice").await;
-    assert_eq!(alice.get(&npm_tarball_path(&denied)).await.status, 403);
+    alice.get(&npm_tarball_path(&denied)).await.expect_status(403);
 
     let reader = Visitor::new(&cluster.public_url);
     wait_until("the page has the refusal and the packages", async || {

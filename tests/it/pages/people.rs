@@ -17,16 +17,14 @@ async fn a_team_lead_invites_and_lets_ci_publish_on_one_node() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     let mona = admin.publisher("mona").await;
-    let published = mona.publish(&Package::new("anvils", "1.0.0")).await;
-    published.expect_ok("a crate");
+    mona.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
     let chief = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let lead = chief.with_token(mona.token());
     only_people_who_can_invite_are_named(&admin, &chief, &lead).await;
     errors_name_the_fields(&admin, &lead, &gitlab).await;
     let token = gitlab.job_token(gitlab_job(&gitlab, "acme/anvils"), &cluster.public_url);
     let next = Package::new("anvils", "1.1.0");
-    let published = admin.with_token(&token).publish(&next).await;
-    published.expect_ok("a version from the pipeline");
+    admin.with_token(&token).publish(&next).await.expect_ok("a version from the pipeline");
     the_history_has_groups_and_days(&chief).await;
     long_lists_stay_small(&admin, &chief).await;
 }
@@ -36,8 +34,7 @@ async fn page(visitor: &Visitor, path: &str) -> String {
 }
 
 async fn send(visitor: &Visitor, path: &str, form: &[(&str, &str)]) {
-    let sent = visitor.submit(path, form).await;
-    assert_eq!(sent.status, 303, "{path}: {}", sent.text());
+    visitor.submit(path, form).await.expect_status(303);
 }
 
 async fn only_people_who_can_invite_are_named(admin: &Client, chief: &Visitor, lead: &Visitor) {

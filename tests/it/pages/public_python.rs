@@ -40,8 +40,7 @@ async fn pages_explain_public_python_packages() {
     versions_and_files_are_explained(&stranger, &late).await;
     one_index_is_enough(&stranger, &cluster.public_url).await;
     malware_and_requirements_are_reported(&cluster).await;
-    let private = stranger.get("/upstream/pypi/Acme_Kit").await;
-    assert_eq!(private.status, 404, "{}", private.text());
+    stranger.get("/upstream/pypi/Acme_Kit").await.expect_status(404);
     assert!(!upstream.has_seen("acme"));
 }
 

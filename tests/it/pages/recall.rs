@@ -42,8 +42,7 @@ async fn build_with_malware(company: &Company) -> Client {
     admin.set_rules(json!([])).await;
     let audit = json!({"cached": ["1.0.0"]});
     let web = company.job("gitlab:shop/web");
-    let audited = web.post("/npm/-/npm/v1/security/advisories/bulk", &audit);
-    audited.await.expect_ok("an audit");
+    web.post("/npm/-/npm/v1/security/advisories/bulk", &audit).await.expect_ok("an audit");
     let (api, malware) = (company.job("gitlab:shop/api"), company.public("debug", "4.4.2"));
     admin.publisher("alice").await;
     let token = json!({"name": "npm", "scopes": ["read", "publish-new"], "crates": ["npm:*"]});
@@ -79,8 +78,7 @@ async fn the_offered_command_stops_downloads(cluster: &Cluster, on_call: &Visito
     let command = text_to_copy(&page, "policy deny");
     let arguments: Vec<&str> = command.split(' ').skip(1).collect();
     cluster.command(&arguments).await;
-    let refused = cluster.admin().get("/npm/debug/-/debug-4.4.2.tgz").await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    cluster.admin().get("/npm/debug/-/debug-4.4.2.tgz").await.expect_status(403);
     assert!(!shows(on_call, RECALL, &[]).await.contains("Stop the downloads"));
 }
 
@@ -103,7 +101,7 @@ async fn a_yank_changes_what_its_form_shows(company: &Company, on_call: &Visitor
     let foreign = on_call
         .submit_from(Some("https://evil.example"), RECALL, &with_reason(&form, "SEC-77"))
         .await;
-    assert_eq!(foreign.status, 403);
+    foreign.expect_status(403);
     let refused = on_call.submit(RECALL, &with_reason(&form, " ")).await;
     assert_eq!((refused.status, fields(&refused.text())), (400, form.clone()));
     // Someone who sends the form twice can still undo all of it.
@@ -154,7 +152,7 @@ async fn mistakes_are_explained(on_call: &Visitor) {
         ("nmp/debug@4.4.2".to_owned(), ">nmp/debug@4.4.2</textarea>"),
     ] {
         let answer = on_call.get(&format!("/recall?version={typed}")).await;
-        assert_eq!(answer.status, 400, "{}", answer.text());
+        answer.expect_status(400);
         assert!(answer.text().contains(advice), "{}", answer.text());
     }
 }

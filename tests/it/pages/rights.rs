@@ -24,8 +24,7 @@ async fn admin_pages_explain_each_right() {
         clients.push((login, client(&admin, login, role).await));
     }
     let (_, alice) = &clients[0];
-    let published = alice.publish(&Package::new("anvils", "1.0.0")).await;
-    published.expect_ok("a crate");
+    alice.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
     let visitor = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     share_the_crate(&visitor).await;
 
@@ -52,8 +51,7 @@ async fn client(admin: &Client, login: &str, role: &str) -> Client {
         "admin" => "admin",
         _ => "read",
     };
-    let created = admin.create_account(login, role).await;
-    created.expect_ok(login);
+    admin.create_account(login, role).await.expect_ok(login);
     let token = json!({"name": "tests", "scopes": [scope]});
     let (_, token) = admin.create_token(login, &token).await;
     admin.with_token(&token)
@@ -70,8 +68,7 @@ async fn share_the_crate(visitor: &Visitor) {
         ("/admin/accounts/Dora", &[("change", "disable")]),
     ];
     for (path, form) in forms {
-        let sent = visitor.submit(path, form).await;
-        assert_eq!(sent.status, 303, "{path}: {}", sent.text());
+        visitor.submit(path, form).await.expect_status(303);
     }
 }
 

@@ -25,8 +25,7 @@ async fn a_search_finds_people_and_public_packages_on_one_node() {
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
     let own = NpmPackage::new("@acme/ui", "1.0.0");
-    let published = cluster.admin().publish(&own).await;
-    published.expect_ok("a package");
+    cluster.admin().publish(&own).await.expect_ok("a package");
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let anyone = admin.with_token(NO_TOKEN);
     public_packages_are_found(&cluster, &upstream, &anyone).await;
@@ -45,7 +44,7 @@ async fn a_search_finds_people_and_public_packages_on_one_node() {
         ("/packages/npm:@acme/something", false),
     ] {
         let missing = anyone.get(path).await;
-        assert_eq!(missing.status, 404);
+        missing.expect_status(404);
         let suggests = missing.text().contains("href=\"/packages/npm:@acme/ui\"");
         assert_eq!(suggests, is_similar, "{}", missing.text());
     }
@@ -77,8 +76,7 @@ async fn a_search_offers_only_right_commands_on_one_node() {
     let worm = search(&anyone, "a-worm+format:crate").await;
     assert!(worm.contains("badge bad") && !worm.contains("cargo add"));
     admin.set_rules(json!([])).await;
-    let used = admin.get(&mirrored_crate_path("paint", "1.0.0")).await;
-    used.expect_ok("a mirrored crate");
+    admin.get(&mirrored_crate_path("paint", "1.0.0")).await.expect_ok("a mirrored crate");
     does_not_recommend_malware(&search(&anyone, "paint").await);
 
     publish_unusual_packages(&cluster).await;
@@ -120,13 +118,11 @@ async fn publish_unusual_packages(cluster: &Cluster) {
         .file(&program.path("src/main.rs"), b"fn main() {}");
     let body = frame(program.metadata().to_string().as_bytes(), &tar.tarball());
     admin.publish_frame(body).await.expect_ok("a program");
-    let pom = admin.publish_sample("maven", "platform").await;
-    assert!(pom.status < 300, "{}", pom.text());
+    admin.publish_sample("maven", "platform").await.expect_success();
     for (version, tag) in [("2.0.0", "latest"), ("3.0.0-beta.1", "next")] {
         let mut request = NpmPackage::new("@acme/ui", version).request();
         request["dist-tags"] = json!({ tag: version });
-        let published = admin.put_json("/npm/@acme%2fui", &request).await;
-        published.expect_ok(version);
+        admin.put_json("/npm/@acme%2fui", &request).await.expect_ok(version);
     }
 }
 
@@ -174,11 +170,9 @@ async fn people_are_found(cluster: &Cluster, admin: &Visitor, anyone: &Visitor) 
 
     let team = "/api/v1/teams/web";
     let groups = Some(r#"{"groups":[]}"#.into());
-    let created = client.send(Method::PUT, team, groups).await;
-    created.expect_ok("a team");
+    client.send(Method::PUT, team, groups).await.expect_ok("a team");
     let member = format!("{team}/members/hana");
-    let joined = client.send(Method::PUT, &member, None).await;
-    joined.expect_ok("a member");
+    client.send(Method::PUT, &member, None).await.expect_ok("a member");
     assert!(search(anyone, "hana").await.contains(link));
     for query in ["web", "team+web", "team:web"] {
         let found = search(anyone, query).await;

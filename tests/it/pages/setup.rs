@@ -33,7 +33,7 @@ async fn the_steps_fit_the_visitor() {
     let claims = json!({"sub": "1", "preferred_username": "alice", "groups": ["developers"]});
     provider.set_person(&claims);
     let alice = anyone.copy();
-    assert_eq!(alice.sign_in().await.status, 303);
+    alice.sign_in().await.expect_status(303);
     let package = "/packages/npm:@acme/ui";
     let before = alice.get(package).await.text();
     assert!(before.contains("You need a token for npm packages."));
@@ -57,8 +57,7 @@ async fn the_steps_fit_the_visitor() {
 
 async fn a_token_fits_before_there_is_a_namespace(cluster: &Cluster, anyone: &Visitor) {
     let admin = cluster.admin();
-    let created = admin.create_account("carol", "publisher").await;
-    created.expect_ok("an account");
+    admin.create_account("carol", "publisher").await.expect_ok("an account");
     let for_all =
         json!({"name": "all", "scopes": ["publish-new", "read"], "crates": ["*", "npm:*"]});
     let (_, token) = admin.create_token("carol", &for_all).await;
@@ -91,7 +90,7 @@ async fn the_button_gives_only_what_clients_need(cluster: &Cluster, anyone: &Vis
     let admin = cluster.admin();
     let created = press_token_button(&anyone.with_token(admin.token()), "/me", "").await;
     let computer = admin.with_token(&text_to_copy(&created, "ck_"));
-    assert_eq!(computer.create_account("eve", "reader").await.status, 403);
+    computer.create_account("eve", "reader").await.expect_status(403);
     let update = NpmPackage::new("@acme/ui", "1.1.0");
     computer.publish(&update).await.expect_ok("a version");
 
@@ -116,8 +115,7 @@ async fn publish_one_hidden_package_and_another(cluster: &Cluster) {
     }
     let no_readers = json!({"readers": []}).to_string().into();
     let path = "/api/v1/limits/npm:@acme%2Fsecret";
-    let limited = admin.send(Method::PUT, path, Some(no_readers)).await;
-    limited.expect_ok("a reading limit");
+    admin.send(Method::PUT, path, Some(no_readers)).await.expect_ok("a reading limit");
 }
 
 /// Presses the button of a page that creates a token. Returns the page that follows.

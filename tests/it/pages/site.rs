@@ -46,26 +46,21 @@ pub(super) async fn publish(cluster: &Cluster) -> Client {
         let package = Package::new(name, "1.4.2").description("What anvils are made of");
         alice.publish(&package).await.expect_ok(name);
     }
-    let first = alice.publish(&Package::new("anvils", "0.0.1")).await;
-    first.expect_ok("the first version");
+    alice.publish(&Package::new("anvils", "0.0.1")).await.expect_ok("the first version");
     let older = (2..300).map(|number| {
         let (major, minor, patch) = (number / 100, number / 10 % 10, number % 10);
         Package::new("anvils", &format!("{major}.{minor}.{patch}"))
     });
     let publisher = &alice;
     let publishing = stream::iter(older).for_each_concurrent(8, |package| async move {
-        let answer = publisher.publish(&package).await;
-        answer.expect_ok("an older version");
+        publisher.publish(&package).await.expect_ok("an older version");
     });
     publishing.await;
-    let newest = alice.publish(&anvils(&cluster.index())).await;
-    newest.expect_ok("the newest version");
-    let yanked = alice.delete("/api/v1/crates/anvils/2.9.9/yank").await;
-    yanked.expect_ok("a yank");
+    alice.publish(&anvils(&cluster.index())).await.expect_ok("the newest version");
+    alice.delete("/api/v1/crates/anvils/2.9.9/yank").await.expect_ok("a yank");
     let (path, reason) =
         ("/api/v1/crates/anvils/1.0.1", r#"{"reason":"It contained the key to the forge."}"#);
-    let removed = admin.send(Method::DELETE, path, Some(reason.into())).await;
-    removed.expect_ok("a removal");
+    admin.send(Method::DELETE, path, Some(reason.into())).await.expect_ok("a removal");
     for (version, times) in [("3.0.0", 5), ("2.9.8", 3), ("1.2.3", 1)] {
         let tarball = format!("/api/v1/crates/anvils/{version}/download");
         for _ in 0..times {
@@ -74,8 +69,7 @@ pub(super) async fn publish(cluster: &Cluster) -> Client {
     }
     add_team_and_pipeline(&admin, &alice).await;
     let users = Some(r#"{"users":["bob","team:smiths"]}"#.into());
-    let shared = alice.send(Method::PUT, "/api/v1/crates/anvils/owners", users).await;
-    shared.expect_ok("another owner");
+    alice.send(Method::PUT, "/api/v1/crates/anvils/owners", users).await.expect_ok("another owner");
     neighbors(&alice, &cluster.index()).await;
     push_images(&admin).await;
     alice
@@ -91,28 +85,23 @@ async fn push_images(admin: &Client) {
     server.push(&signature.digest(), &signature).await;
     for number in 0..70 {
         let tag = format!("git-c0ffee{number:03}");
-        let tagged = server.push_manifest(&tag, &content).await;
-        assert_eq!(tagged.status, 201, "{}", tagged.text());
+        server.push_manifest(&tag, &content).await.expect_status(201);
     }
     let old = admin.image("forge/old");
     old.push("1.0.0", &content).await;
-    let removed = old.delete("manifests/1.0.0").await;
-    assert_eq!(removed.status, 202, "{}", removed.text());
+    old.delete("manifests/1.0.0").await.expect_status(202);
 }
 
 /// A team with bob, and a pipeline that can publish `anvils`.
 async fn add_team_and_pipeline(admin: &Client, alice: &Client) {
     let team = "/api/v1/teams/smiths";
     let groups = Some(r#"{"groups":["forge","rust-dev"]}"#.into());
-    let created = admin.send(Method::PUT, team, groups).await;
-    created.expect_ok("a team");
+    admin.send(Method::PUT, team, groups).await.expect_ok("a team");
     let member = format!("{team}/members/bob");
-    let joined = admin.send(Method::PUT, &member, None).await;
-    joined.expect_ok("a member");
+    admin.send(Method::PUT, &member, None).await.expect_ok("a member");
     let claims = json!({ "project_path": "forge/anvils", "ref_protected": "true" });
     let trust = json!({ "login": "gitlab.forge.anvils", "issuer": "gitlab", "claims": claims, "crates": ["anvils"] });
-    let trusted = alice.post("/api/v1/trusts", &trust).await;
-    trusted.expect_ok("a pipeline");
+    alice.post("/api/v1/trusts", &trust).await.expect_ok("a pipeline");
 }
 
 /// The newest version of `anvils`.
@@ -155,6 +144,5 @@ async fn neighbors(alice: &Client, index: &str) {
     for package in &packages {
         alice.publish(package).await.expect_ok(&package.name);
     }
-    let retired = alice.delete("/api/v1/crates/retired/1.0.0/yank").await;
-    retired.expect_ok("a yank");
+    alice.delete("/api/v1/crates/retired/1.0.0/yank").await.expect_ok("a yank");
 }

@@ -161,8 +161,7 @@ async fn reading_limits_apply_immediately(cluster: &Cluster, alice: &Client, bob
 async fn malware_remains_after_its_name_is_claimed(cluster: &Cluster, bob: &Client) {
     let admin = cluster.admin();
     let owner = Some(Bytes::from_static(br#"{"owner":"company"}"#));
-    let claimed = admin.send(Method::PUT, "/api/v1/namespaces/npm:colors*", owner);
-    claimed.await.expect_ok("a claim");
+    admin.send(Method::PUT, "/api/v1/namespaces/npm:colors*", owner).await.expect_ok("a claim");
     let texts = ["It is blocked now, but you have it.", ">Advisory</a>"];
     page_with(cluster, bob.token(), "/", &texts).await;
     let users = "/upstream/npm/colors?tab=users";
@@ -175,7 +174,6 @@ async fn malware_remains_after_its_name_is_claimed(cluster: &Cluster, bob: &Clie
         (admin.token(), "/upstream/npm/colors"),
         (admin.token(), "/upstream/npm/colors-unused?tab=users"),
     ] {
-        let answer = visitor.with_token(token).get(path).await;
-        assert_eq!(answer.status, 404, "{path}");
+        visitor.with_token(token).get(path).await.expect_status(404);
     }
 }

@@ -93,8 +93,7 @@ async fn play(browser: &Browser, cluster: &Cluster, story: &Story, width: u64) {
 
 /// Returns a client with a token for all formats, like that of an invitation.
 async fn colleague(admin: &Client, login: &str) -> Client {
-    let created = admin.create_account(login, "publisher").await;
-    assert!(created.status < 300, "{}", created.text());
+    admin.create_account(login, "publisher").await.expect_success();
     let token =
         json!({"name": "laptop", "scopes": PUBLISHER_SCOPES, "crates": ["*", "npm:*", "pypi:*"]});
     admin.with_token(&admin.create_token(login, &token).await.1)
@@ -102,8 +101,7 @@ async fn colleague(admin: &Client, login: &str) -> Client {
 
 async fn publish_for_a_team(admin: &Client, hana: &Client) {
     for path in ["/api/v1/teams/web", "/api/v1/teams/web/members/hana"] {
-        let answer = admin.send(Method::PUT, path, Some("{}".into())).await;
-        answer.expect_ok(path);
+        admin.send(Method::PUT, path, Some("{}".into())).await.expect_ok(path);
     }
     let changelog = "# Changelog\n\n## 3.3.0\n\n- Toast shows short messages\n";
     let needed = json!({"@acme/ui": "^2.0.0", "some-package": "1.0.0"});
@@ -116,8 +114,7 @@ async fn publish_for_a_team(admin: &Client, hana: &Client) {
     ] {
         hana.publish(&package).await.expect_ok(&package.name);
     }
-    let published = hana.publish(&Wheel::new("acme-kit", "1.2.0")).await;
-    published.expect_ok("a wheel");
+    hana.publish(&Wheel::new("acme-kit", "1.2.0")).await.expect_ok("a wheel");
     for id in ["npm:@acme/ui", "pypi:acme-kit"] {
         let path = format!("/api/v1/package/owners?id={id}");
         let team = Some(r#"{"users":["team:web"]}"#.into());

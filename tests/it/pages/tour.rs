@@ -209,8 +209,7 @@ async fn use_rockets(cluster: &Cluster, upstream: &Upstream) {
         { "name": "not tested yet", "hide": untested },
     ]);
     client.set_rules(rules).await;
-    let refusal = client.get(&mirrored_crate_path("rockets", "1.0.0")).await;
-    assert_eq!(refusal.status, 403, "{}", refusal.text());
+    client.get(&mirrored_crate_path("rockets", "1.0.0")).await.expect_status(403);
 }
 
 /// Publishes a package of each format. One of them has several versions, and another one needs it.
@@ -228,18 +227,15 @@ async fn publish_packages(admin: &Client) {
         admin.publish(&package).await.expect_ok(version);
     }
     for format in ["pypi", "maven", "go", "gem"] {
-        let published = admin.publish_sample(format, "kit").await;
-        assert!(published.status < 300, "{format}: {}", published.text());
+        admin.publish_sample(format, "kit").await.expect_success();
     }
     for name in ["pump.bin", "Release%20notes.txt"] {
         let path = format!("/files/firmware/pump/2.1.0/{name}");
-        let uploaded = admin.send(Method::PUT, &path, Some(name.into())).await;
-        assert_eq!(uploaded.status, 201, "{}", uploaded.text());
+        admin.send(Method::PUT, &path, Some(name.into())).await.expect_status(201);
     }
     let yank = json!({"yanked": true, "message": "leaks sockets"}).to_string();
     let path = "/api/v1/package/version?id=npm:@forge/ui&version=1.0.0";
-    let yanked = admin.send(Method::PATCH, path, Some(yank.into())).await;
-    yanked.expect_ok("a yank");
+    admin.send(Method::PATCH, path, Some(yank.into())).await.expect_ok("a yank");
 }
 
 struct Tour {
@@ -380,11 +376,9 @@ impl Tour {
         self.visit("sign-in-provider", "/login/token").await;
         let readers = Some(r#"{"readers":["admin"]}"#.into());
         let path = "/api/v1/limits/secret-*";
-        let limited = cluster.admin().send(Method::PUT, path, readers).await;
-        limited.expect_ok("a reading limit");
+        cluster.admin().send(Method::PUT, path, readers).await.expect_ok("a reading limit");
         let admin = cluster.admin();
-        let published = admin.publish(&Package::new("anvils", "1.0.0")).await;
-        published.expect_ok("a crate");
+        admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
         let tarball = "/api/v1/crates/anvils/1.0.0/download";
         admin.get(tarball).await.expect_ok("a download");
         self.sign_in(&cluster.admin_token).await;

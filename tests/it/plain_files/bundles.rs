@@ -30,7 +30,7 @@ async fn bundles_and_backups_keep_bytes_and_dates() {
         serving_files(1).set("upstream.debian", offline(upstream.settings(Some("apt"))));
     let (open, mut closed) =
         tokio::join!(mirroring_files(1, &upstream).start(), air_gapped.start());
-    assert_eq!(get(&closed.admin(), INDEX).await.status, 404);
+    get(&closed.admin(), INDEX).await.expect_status(404);
 
     // No event names this upstream yet.
     upstream.write(INDEX, "first index");
@@ -60,8 +60,7 @@ async fn bundles_and_backups_keep_bytes_and_dates() {
     assert_eq!(answers(&closed, &[INDEX, MISSING, PACKAGE]).await, accepted);
 
     let requests = upstream.requests().len();
-    let upload = closed.admin().send(Method::PUT, OWN, Some("firmware".into())).await;
-    assert_eq!(upload.status, 201, "{}", upload.text());
+    closed.admin().send(Method::PUT, OWN, Some("firmware".into())).await.expect_status(201);
     back_up(&closed).await;
     let printed = restore(&mut closed).await;
     assert!(!printed.contains("warning"), "{printed}");

@@ -52,7 +52,7 @@ async fn clients_get_what_the_upstream_has_now() {
 
     upstream.recover();
     upstream.remove("Release");
-    assert_eq!(get(&admin, "Release").await.status, 404);
+    get(&admin, "Release").await.expect_status(404);
     let history = serde_json::to_string(&admin.history().await).expect("JSON");
     assert!(!history.contains("Release"), "{history}");
 }
@@ -66,7 +66,7 @@ async fn in_an_outage_each_node_has_the_last_answer_of_any_node() {
     assert_eq!(text(&first, "Release").await, "old");
     upstream.write("Release", "new");
     assert_eq!(text(&second, "Release").await, "new");
-    assert_eq!(get(&second, "InRelease").await.status, 404);
+    get(&second, "InRelease").await.expect_status(404);
 
     // A bucket refuses missing files, and all files after a mistake of its owner.
     let denial = Reply::body("<Error><Code>AccessDenied</Code></Error>").with_status(403);
@@ -74,9 +74,9 @@ async fn in_an_outage_each_node_has_the_last_answer_of_any_node() {
         upstream.reply(path, denial.clone());
     }
     assert_eq!(text(&first, "Release").await, "new");
-    assert_eq!(get(&first, "Release.gpg").await.status, 404);
+    get(&first, "Release.gpg").await.expect_status(404);
     upstream.reply("Packages", Reply::status(401));
-    assert_eq!(get(&first, "Packages").await.status, 502);
+    get(&first, "Packages").await.expect_status(502);
     upstream.recover();
 
     upstream.write("Release", "never complete");
@@ -99,7 +99,7 @@ async fn a_client_that_returns_gets_a_file_that_is_always_slow() {
     let cluster = setup.start().await;
     upstream.reply("index.yaml", Reply::body("slow").delayed(Duration::from_secs(3)));
 
-    assert_eq!(get(&cluster.admin(), "index.yaml").await.status, 503);
+    get(&cluster.admin(), "index.yaml").await.expect_status(503);
     wait_until("the file arrives", async || {
         get(&cluster.admin(), "index.yaml").await.text() == "slow"
     })
@@ -121,7 +121,7 @@ async fn a_404_keeps_the_copy_and_adds_no_record() {
     let upstream = FileServer::start().await;
     let mut cluster = mirroring_files(1, &upstream).start().await;
     let admin = cluster.admin();
-    assert_eq!(get(&admin, "unknown.txt").await.status, 404);
+    get(&admin, "unknown.txt").await.expect_status(404);
     assert!(!cluster.scratch.path().join("tarballs/public/changing").exists());
 
     upstream.write("Release", "retired");
@@ -130,7 +130,7 @@ async fn a_404_keeps_the_copy_and_adds_no_record() {
         assert_eq!(text(&admin, "Release").await, "retired");
         for status in [404, 401] {
             upstream.reply("Release", Reply::status(status));
-            assert_eq!(get(&admin, "Release").await.status, 404);
+            get(&admin, "Release").await.expect_status(404);
         }
     }
 

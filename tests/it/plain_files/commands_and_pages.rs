@@ -94,8 +94,7 @@ async fn mistakes_store_nothing(user: &PackageUser, cluster: &Cluster) {
     user.refused(&anonymous, &["cratekeeper login"]).await;
 
     let admin = cluster.admin();
-    let listed = admin.get("/files/firmware/pump/4/SHA256SUMS").await;
-    assert_eq!(listed.status, 404);
+    admin.get("/files/firmware/pump/4/SHA256SUMS").await.expect_status(404);
 }
 
 async fn receivers_learn_each_version_once(receiver: &WebhookReceiver) {

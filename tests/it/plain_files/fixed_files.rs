@@ -71,7 +71,7 @@ async fn other_content_needs_an_administrator(cluster: &Cluster, upstream: &File
 
     upstream.write(path, "replaced");
     let refused = get(&admin, path).await;
-    assert_eq!(refused.status, 502);
+    refused.expect_status(502);
     assert!(refused.text().contains("upstream accept debian/pool/"));
 
     upstream.write(path, "signed again");
@@ -86,7 +86,7 @@ async fn other_content_needs_an_administrator(cluster: &Cluster, upstream: &File
 }
 
 async fn an_absence_is_not_remembered(admin: &Client, upstream: &FileServer) {
-    assert_eq!(get(admin, "pool/late_1.deb").await.status, 404);
+    get(admin, "pool/late_1.deb").await.expect_status(404);
     let listed = admin.get("/api/v1/upstreams").await.text();
     assert!(!listed.contains("late_1.deb"), "a 404 is no failure: {listed}");
 
@@ -118,7 +118,7 @@ async fn fragments_and_pages_are_never_stored(admin: &Client, upstream: &FileSer
     ] {
         upstream.write(path, "complete");
         upstream.reply(path, reply);
-        assert_eq!(get(admin, path).await.status, status, "{path}");
+        get(admin, path).await.expect_status(status);
 
         upstream.recover();
         wait_until(&format!("{path} arrives"), async || {
@@ -178,6 +178,6 @@ async fn only_with_a_kind_cleaning_deletes_what_the_upstream_has_deleted() {
 
     let kept = admin.get("/upstream/vendor/deleted_1.deb").await;
     assert_eq!(kept.text(), "deleted_1.deb");
-    assert_eq!(get(admin, "deleted_1.deb").await.status, 502);
+    get(admin, "deleted_1.deb").await.expect_status(502);
     assert_eq!(get(admin, "same_1.deb").await.text(), "same_1.deb");
 }

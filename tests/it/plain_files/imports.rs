@@ -100,7 +100,7 @@ async fn old_urls_keep_working(stage: &Stage) {
     let latest = get("firmware/pump/latest/pump.bin").await;
     assert_eq!(latest.expect_ok("the latest version").text(), "new");
     assert_eq!(get("firmware/pump/latest/linux/arm64/pump.bin").await.text(), "in a folder");
-    assert_eq!(get("python/3.11/SHA256SUMS").await.status, 404);
+    get("python/3.11/SHA256SUMS").await.expect_status(404);
 }
 
 async fn later_changes_are_copied_or_reported(stage: &Stage) {

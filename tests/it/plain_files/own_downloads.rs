@@ -32,7 +32,7 @@ async fn latest_is_the_highest_usable_version_with_the_file(cluster: &Cluster) {
     for version in ["nightly", "3.0-rc1"] {
         upload(&admin, &format!("{PUMP}/{version}/pump.bin"), version).await;
     }
-    assert_eq!(latest("pump.bin").await.status, 404);
+    latest("pump.bin").await.expect_status(404);
 
     for (version, expected) in [
         ("4821907", "4821907"),
@@ -57,7 +57,7 @@ async fn each_version_has_checksums(admin: &Client) {
     let sums = async |version: &str| admin.get(&format!("{PUMP}/{version}/SHA256SUMS")).await;
     let notes = format!("{}  read mé?.txt\n", Checksum::of(b"notes"));
     assert_eq!(sums("2.0").await.text(), notes);
-    assert_eq!(sums("9").await.status, 404);
+    sums("9").await.expect_status(404);
 
     upload(admin, &format!("{PUMP}/1.9/SHA256SUMS"), "signed").await;
     assert_eq!(sums("1.9").await.text(), "signed");

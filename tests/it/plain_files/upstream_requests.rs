@@ -30,8 +30,7 @@ async fn files_of_upstreams_are_served_as_by_a_web_server() {
     assert_eq!(upstream.count(FIXED), 1);
 
     for (path, status) in [(FIXED, 304), (CHANGING, 200)] {
-        let answer = get_with(&admin, path, &[("if-modified-since", LATER)]).await;
-        assert_eq!(answer.status, status, "{path}");
+        get_with(&admin, path, &[("if-modified-since", LATER)]).await.expect_status(status);
     }
     let (node, token) = (cluster.nodes[0].http, &cluster.admin_token);
     for spelling in ["./InRelease", "/pool/./a%5f1%2bb.deb"] {
@@ -43,7 +42,7 @@ async fn files_of_upstreams_are_served_as_by_a_web_server() {
 
 async fn only_readers_cause_requests(admin: &Client, upstream: &FileServer) {
     let anonymous = get_with(&admin.with_token(NO_TOKEN), FIXED, &[("accept", "text/html")]).await;
-    assert_eq!(anonymous.status, 401);
+    anonymous.expect_status(401);
     let challenge = anonymous.header("www-authenticate");
     assert_eq!(challenge, Some("Basic realm=\"cratekeeper\""));
     assert!(anonymous.text().starts_with("this needs a token"));
@@ -53,8 +52,7 @@ async fn only_readers_cause_requests(admin: &Client, upstream: &FileServer) {
         assert!(upstream.requests().is_empty());
         let token = json!({"name": "ci", "scopes": ["read-matching"], "crates": [pattern]});
         let (_, secret) = admin.create_token("alice", &token).await;
-        let answer = get(&admin.with_token(&secret), "pool/missing.deb").await;
-        assert_eq!(answer.status, status, "{}", answer.text());
+        get(&admin.with_token(&secret), "pool/missing.deb").await.expect_status(status);
     }
 }
 
@@ -108,7 +106,7 @@ async fn downloads_continue_and_revalidate(admin: &Client, path: &str) {
 
     // apt concludes from this that its partial file is complete.
     let beyond = get_with(admin, path, &[("range", "bytes=10-")]).await;
-    assert_eq!(beyond.status, 416);
+    beyond.expect_status(416);
     assert_eq!(beyond.header("content-range"), Some("bytes */10"));
 }
 

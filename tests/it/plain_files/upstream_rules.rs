@@ -29,7 +29,7 @@ async fn only_rules_that_name_a_path_or_its_upstream_refuse_it() {
 
     admin.set_rules(json!([{"name": "freeze", "hide": {"upstream": "debian"}}])).await;
     for (path, status) in [(PACKAGE, 200), (ICONS, 200), ("pool/new.deb", 403)] {
-        assert_eq!(get(&alice, path).await.status, status, "{path}");
+        get(&alice, path).await.expect_status(status);
     }
     assert_eq!(upstream.count("pool/new.deb"), 0);
 }
@@ -57,7 +57,7 @@ async fn denials_refuse_both_sorts(cluster: &Cluster, alice: &Client, upstream: 
     cluster.command(&deny).await;
     for path in [PACKAGE, "pool/b%5f1%3a2%2bc.deb", ICONS] {
         let refusal = get(alice, path).await;
-        assert_eq!(refusal.status, 403, "{path}");
+        refusal.expect_status(403);
         let text = refusal.text();
         assert!(text.contains("the policy denies debian/"), "{text}");
         assert!(text.contains("/mirrors/debian?tab=rules"), "{text}");

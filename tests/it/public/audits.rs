@@ -108,15 +108,15 @@ async fn only_readers_get_audits_of_lists_and_trees() {
     let cluster = setup.start().await;
     let (admin, stranger) = (cluster.admin(), cluster.nodes[0].client("wrong"));
     let list = json!({"left-pad": ["1.0.1"], "@acme/secret": ["1.0.0"], "@ACME/secret": ["1.0.0"]});
-    assert_eq!(stranger.post(BULK, &list).await.status, 401);
+    stranger.post(BULK, &list).await.expect_status(401);
     assert_eq!(admin.post(BULK, &list).await.expect_ok(BULK).json(), json!({}));
-    assert_eq!(admin.post(BULK, &json!([1])).await.status, 400);
+    admin.post(BULK, &json!([1])).await.expect_status(400);
 
     let packages = json!({"left-pad": {"version": "1.0.0"}, "@acme/secret": {"version": "1.0.0"}});
     let tree = json!({"name": "app", "dependencies": packages});
     for route in ["audits", "audits/quick"] {
         let path = format!("/npm/-/npm/v1/security/{route}");
-        assert_eq!(stranger.post(&path, &tree).await.status, 401);
+        stranger.post(&path, &tree).await.expect_status(401);
         let report = admin.post(&path, &tree).await.expect_ok(route).json();
         let advisories = report["advisories"].as_object().expect("advisories");
         let ids: Vec<&Value> = advisories.values().map(|it| &it["github_advisory_id"]).collect();

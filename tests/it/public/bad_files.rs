@@ -84,7 +84,7 @@ async fn a_changed_npm_file_needs_an_administrator() {
     fs::remove_file(&stored[0]).expect("the test's directory is writable");
     cluster.nodes[0].start_and_wait().await;
     let refused = client.get(&path).await;
-    assert_eq!(refused.status, 502, "{}", refused.text());
+    refused.expect_status(502);
     let advice = "cratekeeper upstream accept npm/left-pad@1.0.0";
     assert!(refused.text().contains(advice), "{}", refused.text());
 
@@ -110,8 +110,7 @@ async fn npm_files_on_private_addresses_are_not_fetched() {
     upstream.reply_with_tarball(&redirected, Reply::redirect(&target));
 
     for package in [&named, &redirected] {
-        let refused = cluster.admin().get(&npm_tarball_path(package)).await;
-        assert_eq!(refused.status, 502, "{}", refused.text());
+        cluster.admin().get(&npm_tarball_path(package)).await.expect_status(502);
     }
     assert!(internal.requests().is_empty(), "{:?}", internal.requests());
 }

@@ -125,13 +125,13 @@ async fn a_throttling_npm_upstream_gets_no_request() {
     let client = cluster.admin();
     let last = list(&client, "left-pad").await;
     upstream.fail(UpstreamFault::Throttling { seconds: 3600 });
-    assert_eq!(client.get(&list_path("first")).await.status, 503);
+    client.get(&list_path("first")).await.expect_status(503);
 
     upstream.recover();
     let requests = upstream.requests().len();
     for path in [list_path("second"), npm_tarball_path(&package)] {
         let refused = client.get(&path).await;
-        assert_eq!(refused.status, 503, "{path}: {}", refused.text());
+        refused.expect_status(503);
         assert!(refused.header("retry-after").is_some(), "{path}");
     }
     assert_eq!(list(&client, "left-pad").await, last);
@@ -187,7 +187,7 @@ async fn a_removed_npm_version_is_refused_after_15_minutes() {
     let listed = list_with(&client, "left-pad", &["1.0.0"]).await;
     assert_eq!(listed["dist-tags"]["latest"], "1.0.0");
     let refused = client.get(&npm_tarball_path(&removed)).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    refused.expect_status(403);
     let allow = "policy allow npm/left-pad@1.1.0 --rule removed";
     assert!(refused.text().contains(allow), "{}", refused.text());
 }

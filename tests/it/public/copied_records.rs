@@ -62,7 +62,7 @@ async fn a_record_that_has_left_the_memory_needs_no_bucket() {
     assert_eq!(versions(&known.json()), ["1.0.0", "2.0.0"]);
     let asked = upstream.document_requests("left");
     wait_until("two checks have found the new version", async || {
-        assert_eq!(get_again(&admin, &known, "left").await.status, 304);
+        get_again(&admin, &known, "left").await.expect_status(304);
         upstream.document_requests("left") >= asked + 2
     })
     .await;

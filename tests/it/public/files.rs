@@ -85,7 +85,7 @@ async fn the_upstream_sees_one_request_for_a_public_file() {
     assert_eq!(known.header("etag"), Some(etag.as_str()));
     let headers = [("if-none-match", etag.as_str())];
     let again = client.try_send(Method::GET, &path, None, &headers).await;
-    assert_eq!(again.expect("an answer").status, 304);
+    again.expect("an answer").expect_status(304);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -244,7 +244,7 @@ async fn no_list_begins_again_in_an_empty_mount_point() {
     cluster.nodes[0].start_and_wait().await;
 
     mount(&cluster, "empty");
-    assert_eq!(client.get(&list_path(&package.name)).await.status, 503);
+    client.get(&list_path(&package.name)).await.expect_status(503);
     assert_arrives(&client, &package).await;
     cluster.nodes[0].stop().await;
     for records in ["public", "downloaded-by"] {
@@ -302,7 +302,7 @@ async fn rules_decide_about_a_stored_file_after_its_list_is_lost() {
     fs::remove_dir_all(store(&cluster).join("public/documents")).expect("the store is writable");
     upstream.reply_with_document(&unpublished.name, Reply::status(404));
     cluster.nodes[0].start_and_wait().await;
-    assert_eq!(client.get(&npm_tarball_path(&package)).await.status, 403);
+    client.get(&npm_tarball_path(&package)).await.expect_status(403);
     assert_arrives(&client, &unpublished).await;
     assert_eq!(counted, Some(bytes.to_string()), "a stop forgets no space");
 }
@@ -355,14 +355,14 @@ async fn an_offline_npm_mirror_has_what_was_used_until_it_stopped() {
     let requests = upstream.requests().len();
     assert_arrives(&client, &package).await;
     let refused = client.get(&npm_tarball_path(&unused)).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    refused.expect_status(403);
     assert!(refused.text().contains("offline"), "{}", refused.text());
     for (version, answer) in [("1.0.0", "Builds can use"), ("1.1.0", "has no copy")] {
         let path = format!("/upstream/npm/left-pad?version={version}");
         let page = client.get(&path).await.text();
         assert!(page.contains(answer), "{page}");
     }
-    assert_eq!(client.get("/npm/-/npm/v1/keys").await.status, 404);
+    client.get("/npm/-/npm/v1/keys").await.expect_status(404);
     assert_eq!(upstream.requests().len(), requests);
     let mirrors = cluster.command(&["upstream", "list"]).await;
     let url = format!("{}/npm/", cluster.public_url);
@@ -401,7 +401,7 @@ async fn only_the_public_file_that_was_checked_is_accepted() {
     upstream.fail(UpstreamFault::WrongFiles);
     assert_eq!(accept(&admin, received.clone()).await, 502);
     upstream.recover();
-    assert_eq!(admin.get(&npm_tarball_path(&package)).await.status, 502);
+    admin.get(&npm_tarball_path(&package)).await.expect_status(502);
 
     assert_eq!(accept(&admin, received).await, 200);
     assert_arrives(&admin, &changed).await;
@@ -427,7 +427,7 @@ async fn a_public_file_that_changes_during_its_check_is_not_accepted() {
         checked_list(&admin, &upstream, &package.name).await;
         release.notify_one();
     });
-    assert_eq!(answer.status, 503, "{}", answer.text());
+    answer.expect_status(503);
     let after = list(&admin, &package.name).await;
     assert_eq!(after["versions"], before["versions"]);
 }
@@ -452,11 +452,11 @@ async fn keys_and_attestations_are_those_of_the_upstream() {
     let paths =
         ["/npm", "/npm/npm"].map(|it| format!("{it}/-/npm/v1/attestations/@wide%2fsigned@1.0.0"));
     for path in [keys, &paths[0], &paths[1]] {
-        assert_eq!(client.with_token("").get(path).await.status, 401, "{path}");
+        client.with_token("").get(path).await.expect_status(401);
     }
     for spec in ["left-pad@1.0.0", "@wide/signed@9.9.9", "@acme/secret@1.0.0"] {
         let path = format!("/npm/-/npm/v1/attestations/{spec}");
-        assert_eq!(client.get(&path).await.status, 404, "{path}");
+        client.get(&path).await.expect_status(404);
     }
     assert!(!upstream.has_seen("attestations") && !upstream.has_seen("acme"));
     for _ in ["from the upstream", "from memory"] {

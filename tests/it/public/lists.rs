@@ -46,14 +46,14 @@ async fn a_public_list_is_the_same_in_each_encoding() {
     let mut decoder = flate2::read::GzDecoder::new(&packed.body[..]);
     decoder.read_to_end(&mut unpacked).expect("it is gzip");
     assert_eq!(unpacked, plain.body);
-    assert_eq!(get_again(&client, &packed, PAD).await.status, 304);
+    get_again(&client, &packed, PAD).await.expect_status(304);
     let head = send(&client, Method::HEAD, &path, &[]).await;
     let length = plain.body.len().to_string();
     assert_eq!(head.header("content-length"), Some(length.as_str()));
 
     let short = send(&client, Method::GET, &path, &[("npm-command", "install")]).await;
     assert_eq!(short.json()["readme"], Value::Null);
-    assert_eq!(get_again(&client, &short, PAD).await.status, 200);
+    get_again(&client, &short, PAD).await.expect_status(200);
     let varying = format!("{:?}", short.headers.get_all("vary").iter().collect::<Vec<_>>());
     assert!(varying.contains("npm-command"), "{varying}");
 }
@@ -75,7 +75,7 @@ async fn single_versions_and_tags_obey_the_rules() {
     assert_eq!(json(latest).await["version"], "1.0.0");
     assert_eq!(json(tags).await["latest"], "1.0.0");
     let refused = client.get("/npm/left-pad/1.1.0").await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    refused.expect_status(403);
     assert!(refused.text().contains("too new"), "{}", refused.text());
 
     upstream.add(&NpmPackage::new(PAD, "2.0.0"));
@@ -95,8 +95,7 @@ async fn a_hidden_package_looks_like_one_that_the_upstream_lacks() {
         let own = NpmPackage::new(name, "1.0.0");
         admin.publish(&own).await.expect_ok(name);
         let limit = format!("/api/v1/limits/npm:{name}");
-        let limited = admin.put_json(&limit, &json!({"readers": []})).await;
-        limited.expect_ok("a reading limit");
+        admin.put_json(&limit, &json!({"readers": []})).await.expect_ok("a reading limit");
     }
     let reader = admin.publisher("mallory").await;
     let answer = async |path: &str, name: &str| {
@@ -145,9 +144,8 @@ async fn a_token_for_some_packages_gets_no_public_ones() {
         let token = json!({"name": "ci", "scopes": ["read-matching"], "crates": [pattern]});
         let (_, secret) = admin.create_token("alice", &token).await;
         for path in &paths {
-            assert_eq!(admin.with_token("").get(path).await.status, 401, "{path}");
-            let answer = admin.with_token(&secret).get(path).await;
-            assert_eq!(answer.status, status, "{path}: {}", answer.text());
+            admin.with_token("").get(path).await.expect_status(401);
+            admin.with_token(&secret).get(path).await.expect_status(status);
         }
     }
 }
@@ -164,7 +162,7 @@ async fn an_upgraded_registry_says_what_public_packages_need() {
     let admin = cluster.admin();
     let is_refused = async |reason: &str| {
         let answer = admin.get(&list_path(PAD)).await;
-        assert_eq!(answer.status, 503, "{}", answer.text());
+        answer.expect_status(503);
         answer.text().contains(reason)
     };
     assert!(is_refused("feature level 14").await);
@@ -192,8 +190,7 @@ async fn a_node_merges_into_the_record_of_another() {
     list_with(&second, PAD, &["1.0.0", "1.1.0", "1.2.0"]).await;
 
     upstream.fail(UpstreamFault::Down);
-    let version = first.get("/npm/left-pad/1.2.0").await;
-    version.expect_ok("a version that only the other node has seen");
+    first.get("/npm/left-pad/1.2.0").await.expect_ok("a version that only the other node has seen");
 }
 
 fn record_of(cluster: &Cluster, name: &str) -> PathBuf {

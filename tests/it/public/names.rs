@@ -66,8 +66,7 @@ async fn neither_a_team_nor_a_fork_opens_a_public_scope() {
     let claim = async |name: &str| cluster.command(&["namespace", "claim", name]).await;
 
     claim("npm:@babel/ours").await;
-    let fork = publish(&alice, "@babel/ours", "1.0.0").await;
-    fork.expect_ok("a fork");
+    publish(&alice, "@babel/ours", "1.0.0").await.expect_ok("a fork");
     for (name, scope) in [("@shop/core", "npm:@shop"), ("@babel/core", "npm:@babel")] {
         let refused = publish(&alice, name, "99.0.0").await;
         assert_eq!(refused.status, 403, "{name}: {}", refused.text());
@@ -119,7 +118,7 @@ pub(crate) async fn a_lonely_node_sends_no_new_name(cluster: &mut Cluster, upstr
     wait_until("the node answers alone", async || {
         let refused = lonely.get(&list_path("secret-elsewhere")).await;
         assert!(!upstream.has_seen("secret"), "the upstream sees a private name");
-        assert_eq!(refused.status, 503, "{}", refused.text());
+        refused.expect_status(503);
         refused.text().contains("whether the name is private")
     })
     .await;
@@ -145,15 +144,14 @@ async fn a_node_that_lags_sends_no_private_name(cluster: &Cluster, upstream: &Np
     leader.publish(&own).await.expect_ok("an own package");
     let listed = client.get(&list_path(&own.name)).await;
     let owner = json!({"owner": "company"});
-    let claimed = leader.put_json("/api/v1/namespaces/npm:secret-claim", &owner).await;
-    claimed.expect_ok("a claim");
+    leader.put_json("/api/v1/namespaces/npm:secret-claim", &owner).await.expect_ok("a claim");
     let stranger = NpmPackage::new("secret-claim", "99.0.0");
     let file = client.get(&npm_tarball_path(&stranger)).await;
     slow.disarm().await;
 
     assert!(!upstream.has_seen("secret"), "the upstream sees a private name");
     assert_eq!(versions(&listed.expect_ok("our list").json()), ["1.0.0"]);
-    assert_eq!(file.status, 404, "{}", file.text());
+    file.expect_status(404);
 }
 
 /// A stranger has a higher version of each name.
@@ -172,7 +170,7 @@ async fn strangers_add_nothing_to_our_names(cluster: &Cluster, upstream: &NpmUps
             let higher = NpmPackage::new(name, "99.0.0");
             upstream.add(&higher);
             for path in [npm_tarball_path(&higher), format!("{}/99.0.0", list_path(name))] {
-                assert_eq!(node.get(&path).await.status, 404, "{path}");
+                node.get(&path).await.expect_status(404);
             }
         }
         for name in published {

@@ -31,8 +31,7 @@ async fn no_client_gets_an_older_list() {
     upstream.write_document("frame", older);
     cluster.nodes[place].kill();
     for node in cluster.admins() {
-        let revalidated = get_again(&node, &newest, "frame").await;
-        assert_eq!(revalidated.status, 304, "{}", revalidated.text());
+        get_again(&node, &newest, "frame").await.expect_status(304);
         assert_eq!(list(&node, "frame").await, newest.json());
     }
 }
@@ -46,8 +45,7 @@ async fn new_clients_get_the_newest_list_in_an_outage() {
     upstream.add(&old);
     list(&first, "frame").await;
     // The other node reads the record without asking the upstream, so its copy is not fresh.
-    let head = other.send(Method::HEAD, &npm_tarball_path(&old), None).await;
-    assert_eq!(head.status, 200);
+    other.send(Method::HEAD, &npm_tarball_path(&old), None).await.expect_status(200);
     upstream.add(&NpmPackage::new("frame", "1.1.0"));
     list_with(&first, "frame", &["1.0.0", "1.1.0"]).await;
 

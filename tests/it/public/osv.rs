@@ -36,7 +36,7 @@ async fn only_a_withdrawal_makes_malware_available_again() {
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
-    assert_eq!(admin.get(&npm_tarball_path(&bad)).await.status, 403);
+    admin.get(&npm_tarball_path(&bad)).await.expect_status(403);
     // The node uses the list before it has recorded that the archive was read.
     wait_until("the reading is recorded", async || {
         let read = cluster.nodes[0].metric("cratekeeper_osv_read_timestamp_seconds");
@@ -49,7 +49,7 @@ async fn only_a_withdrawal_makes_malware_available_again() {
     osv.add(OsvReport::malware("MAL-2026-2", "marker", &[]));
     restart(&mut cluster).await;
     becomes(&admin, &marker, 403).await;
-    assert_eq!(admin.get(&npm_tarball_path(&bad)).await.status, 403);
+    admin.get(&npm_tarball_path(&bad)).await.expect_status(403);
 
     osv.add(report.field("withdrawn", "2026-01-01T00:00:00Z"));
     // Reports without packages leave the folder of npm. The list never had the second one.
@@ -85,7 +85,7 @@ async fn a_node_records_its_copy_again_for_a_store_that_lost_it() {
     });
     let mut cluster = starting.await;
     let admin = cluster.admin();
-    assert_eq!(admin.get(&npm_tarball_path(&bad)).await.status, 403);
+    admin.get(&npm_tarball_path(&bad)).await.expect_status(403);
     let records = cluster.scratch.path().join("tarballs/public");
     let has_status = async || records.join("advisories.json").exists();
     wait_until("the node has its copy", has_status).await;
@@ -97,7 +97,7 @@ async fn a_node_records_its_copy_again_for_a_store_that_lost_it() {
     fs::write(records.join("advisories"), "corrupt").expect("it is writable");
     fs::remove_file(records.join("advisories.json")).expect("it exists");
     cluster.nodes[0].start_and_wait().await;
-    assert_eq!(admin.get(&npm_tarball_path(&bad)).await.status, 403);
+    admin.get(&npm_tarball_path(&bad)).await.expect_status(403);
     wait_until("the list is recorded again", has_status).await;
     let list = fs::read(records.join("advisories")).expect("a record");
     assert!(list.starts_with(b"cratekeeper advisories"));

@@ -52,7 +52,7 @@ async fn builds_continue_without_the_upstream() {
     upstream.fail(UpstreamFault::Throttling { seconds: 3600 });
     for node in cluster.admins() {
         let unknown = node.get(&list_path("never-requested")).await;
-        assert_eq!(unknown.status, 503, "{}", unknown.text());
+        unknown.expect_status(503);
         assert!(unknown.header("retry-after").is_some());
     }
 }

@@ -65,7 +65,7 @@ async fn young_versions_need_an_exception(
         let listed = list(&node, "axios").await;
         assert_eq!(versions(&listed), ["1.14.0"]);
         assert_eq!(listed["dist-tags"]["latest"], "1.14.0");
-        assert_eq!(node.get(&npm_tarball_path(&young)).await.status, 403);
+        node.get(&npm_tarball_path(&young)).await.expect_status(403);
     }
     assert_eq!(upstream.tarball_requests(), 0, "a refused file is fetched");
 

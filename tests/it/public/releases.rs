@@ -115,7 +115,7 @@ async fn a_fix_exempts_only_its_own_parts_on_every_node() {
     let strict = json!([{"name": "young", "deny": {"younger_than": "1d"}}]);
     cluster.use_version(&NpmPackage::new("kit-linux", "1.0.1")).await;
     clients[0].set_rules(strict).await;
-    assert_eq!(clients[0].get(&file("kit-linux")).await.status, 200);
+    clients[0].get(&file("kit-linux")).await.expect_status(200);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -27,7 +27,7 @@ async fn the_command_in_a_refusal_allows_exactly_its_version() {
         let command =
             format!("cratekeeper policy allow {target} --rule 'a day old' --reason TICKET");
         let refused = admin.get(&npm_tarball_path(&young)).await;
-        assert_eq!(refused.status, 403);
+        refused.expect_status(403);
         assert!(refused.json().to_string().contains(&command), "{refused:?}");
         let explained = cluster.command(&["policy", "explain", &target]).await;
         assert!(explained.contains("no build here has used it"), "{explained}");
@@ -36,7 +36,7 @@ async fn the_command_in_a_refusal_allows_exactly_its_version() {
         let allow = ["policy", "allow", &target, "--rule", "a day old", "--reason", "TICKET"];
         cluster.command(&allow).await;
         assert_eq!(versions(&list(&admin, name).await), ["1.0.0", version]);
-        assert_eq!(admin.get(&npm_tarball_path(&other)).await.status, 403);
+        admin.get(&npm_tarball_path(&other)).await.expect_status(403);
         cluster.use_version(&young).await;
 
         cluster.command(&["policy", "disallow", &format!("npm/{name}")]).await;
@@ -90,7 +90,7 @@ async fn refused_versions_in_use_are_reported_with_their_users() {
         {"name": "removed", "deny": {"removed_upstream": true}},
     ]);
     admin.set_rules(rules).await;
-    assert_eq!(admin.get(&npm_tarball_path(&native)).await.status, 403);
+    admin.get(&npm_tarball_path(&native)).await.expect_status(403);
     upstream.remove(&plain);
     checked_list(&admin, &upstream, "plain").await;
     cluster.jump(16 * MINUTE);

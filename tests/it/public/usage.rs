@@ -144,7 +144,7 @@ async fn jobs_count_for_their_projects_through_all_nodes() {
     let downloaded = [0, 1].map(|place| &only_audited["users"][place]["downloaded"]);
     assert_eq!(downloaded, [false, false]);
     let path = "/api/v1/upstreams/npm/crates/@types%2Fnode/1.0.0/users";
-    assert_eq!(alice.get(path).await.status, 403);
+    alice.get(path).await.expect_status(403);
     only_administrators_see_projects(&cluster, [&alice, &api]).await;
 
     admin.recorded("public_file_used", 1).await;
@@ -198,7 +198,7 @@ async fn downloads_of_all_kinds_are_recorded_but_people_only_if_allowed() {
         client.post(AUDIT, &lock_file).await.expect_ok("an audit");
     }
     let missing = npm_tarball_path(&NpmPackage::new("@acme/ui", "9.0.0"));
-    assert_eq!(job.get(&missing).await.status, 404);
+    job.get(&missing).await.expect_status(404);
     let mut uses = admin.recorded("version_used", 2).await;
     uses.extend(admin.recorded("public_file_used", 1).await);
     let logins = uses.iter().filter_map(|it| it["actor"]["login"].as_str());
@@ -251,8 +251,7 @@ async fn the_page_of_a_public_package_says_whether_builds_can_use_it() {
     shows(&admin, "/upstream/npm/@types/diff?version=1.0.0", &usable).await;
 
     let own = NpmPackage::new("secret-kit", "1.0.0");
-    let published = cluster.admin().publish(&own).await;
-    published.expect_ok("a package without a namespace");
+    cluster.admin().publish(&own).await.expect_ok("a package without a namespace");
     for name in ["@acme/secret", "secret-kit", "SECRET-kit", "nowhere"] {
         let page = visitor.get(&format!("/upstream/npm/{name}")).await;
         assert_eq!(page.status, 404, "{name}");

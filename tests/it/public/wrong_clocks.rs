@@ -18,10 +18,10 @@ async fn one_wrong_clock_frees_no_young_version() {
     let cluster = mirroring_maven(3, &upstream).with_clocks().start().await;
     let follower = (cluster.leader().await + 1) % 3;
     let client = &cluster.admins()[follower];
-    assert_eq!(get(client, young, ".jar").await.status, 403);
+    get(client, young, ".jar").await.expect_status(403);
 
     cluster.jump_at(follower, 20 * DAY);
-    assert_eq!(get(client, young, ".jar").await.status, 403);
+    get(client, young, ".jar").await.expect_status(403);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -34,8 +34,7 @@ async fn a_version_without_a_time_waits_a_day_from_its_first_sight() {
         .set("upstream.maven", maven.settings());
     let mut cluster = setup.with_clocks().start().await;
     let admin = cluster.admin();
-    let old = admin.get("/go/example.net/kit/@v/v1.0.0.info").await;
-    old.expect_ok("an old version");
+    admin.get("/go/example.net/kit/@v/v1.0.0.info").await.expect_ok("an old version");
     let files = [
         "/go/example.net/kit/@v/v1.1.0.zip",
         "/gems/gems/fresh-1.0.gem",
@@ -43,11 +42,10 @@ async fn a_version_without_a_time_waits_a_day_from_its_first_sight() {
     ];
     let assert_all = async |status: u16| {
         for path in files {
-            let answer = admin.get(path).await;
-            assert_eq!(answer.status, status, "{path}: {}", answer.text());
+            admin.get(path).await.expect_status(status);
         }
     };
-    assert_eq!(admin.get("/gems/info/fresh").await.status, 404);
+    admin.get("/gems/info/fresh").await.expect_status(404);
     assert_all(404).await;
 
     go.publish("example.net/kit", "v1.1.0", &[]);

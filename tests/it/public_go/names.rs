@@ -7,8 +7,7 @@ use super::{DATABASE, Office};
 
 async fn publish(admin: &Client, module: &str) {
     let package = TestPackage::new(&format!("go:{module}"), "1.0.0");
-    let published = admin.publish(&package.file("lib/lib.go", "package lib\n")).await;
-    assert_eq!(published.status, 201, "{}", published.text());
+    admin.publish(&package.file("lib/lib.go", "package lib\n")).await.expect_status(201);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -25,8 +24,7 @@ pub(crate) async fn cached_names_become_private(cluster: &Cluster, upstream: &Go
     let admin = cluster.admin();
     admin.set_rules(json!([])).await;
     // A download would count as a use, after which a publish needs a claim.
-    let theirs = admin.get("/go/example.net/published/@v/v0.9.0.info").await;
-    assert_eq!(theirs.status, 200);
+    admin.get("/go/example.net/published/@v/v0.9.0.info").await.expect_status(200);
     publish(&admin, "example.net/published").await;
     let ours = admin.get("/go/example.net/published/@v/v1.0.0.info").await;
     assert_eq!(ours.status, 200, "public after a publish");
@@ -73,7 +71,7 @@ async fn no_private_go_path_reaches_the_upstream() {
         let paths = parts.map(|part| format!("/go/{module}/{part}"));
         let lookup = format!("{DATABASE}/lookup/{module}@v1.9.0");
         for path in paths.into_iter().chain([lookup]) {
-            assert_eq!(admin.get(&path).await.status, 404, "{path}");
+            admin.get(&path).await.expect_status(404);
         }
     }
     if let Some(office) = Office::open(&cluster, &upstream).await {

@@ -35,10 +35,10 @@ async fn paths_above_a_module_delay_no_build_in_an_outage() {
     let refused = ["/example.net/@v/list", "/example.net/shop/@v/v1.0.0.info"];
     for path in refused {
         upstream.files.reply(path, Reply::status(403));
-        assert_eq!(admin.get(&format!("/go{path}")).await.status, 502, "{path}");
+        admin.get(&format!("/go{path}")).await.expect_status(502);
     }
     let missing = "/go/example.net/shop/kit/lib/@v/main.info";
-    assert_eq!(admin.get(missing).await.status, 404);
+    admin.get(missing).await.expect_status(404);
 
     upstream.files.recover();
     upstream.files.fail(UpstreamFault::Down);
@@ -48,9 +48,9 @@ async fn paths_above_a_module_delay_no_build_in_an_outage() {
     // A refusal is no proof that the module is missing.
     for path in refused {
         let answer = timeout(SOON, admin.get(&format!("/go{path}"))).await;
-        assert_eq!(answer.expect("an early answer").status, 503, "{path}");
+        answer.expect("an early answer").expect_status(503);
     }
-    assert_eq!(admin.get(missing).await.status, 404);
+    admin.get(missing).await.expect_status(404);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -61,7 +61,7 @@ async fn a_branch_follows_a_slow_upstream_and_outlasts_it() {
     // Missing branches must not take the places of real ones.
     for number in 0..200 {
         let path = format!("/go/{KIT}/@v/typo-{number}.info");
-        assert_eq!(admin.get(&path).await.status, 404);
+        admin.get(&path).await.expect_status(404);
     }
     let path = format!("/go{MAIN}");
     let main = async || admin.get(&path).await.expect_ok(&path).json()["Version"].clone();

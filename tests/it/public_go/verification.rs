@@ -27,7 +27,7 @@ async fn a_proxy_cannot_change_a_go_module() {
     let module = ["@v/list", "@latest", "@v/v1.0.0.info", "@v/v1.0.0.zip"];
     let paths = database.map(|it| format!("{DATABASE}/{it}")).into_iter();
     for path in paths.chain(module.map(|it| format!("/go/{KIT}/{it}"))) {
-        assert_eq!(admin.with_token("").get(&path).await.status, 401, "{path}");
+        admin.with_token("").get(&path).await.expect_status(401);
     }
     assert!(!files.has_seen(KIT));
 
@@ -47,7 +47,7 @@ async fn a_proxy_cannot_change_a_go_module() {
     assert_eq!(status("v1.2.0.mod").await, 502, "no record");
     files.reply(&lookup("v1.2.0"), Reply::status(410));
     let gone = admin.get(&format!("/go/{KIT}/@v/v1.2.0.zip")).await;
-    assert_eq!(gone.status, 502);
+    gone.expect_status(502);
     assert!(gone.text().contains("the checksum database does not have it"));
 
     let known = admin.get(&format!("{DATABASE}/latest")).await.text();

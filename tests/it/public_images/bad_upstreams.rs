@@ -82,11 +82,11 @@ async fn the_limit_stops_only_new_images(
     assert!(metrics.contains(r#"cratekeeper_upstream_pulls_remaining{upstream="hub"} 0"#));
 
     let refused = image("late").get("manifests/1").await;
-    assert_eq!(refused.status, 429, "{}", refused.text());
+    refused.expect_status(429);
     assert!(refused.text().contains("the upstream's rate limit"));
     assert!(refused.header("retry-after").is_some());
     let requests = upstream.requests().len();
-    assert_eq!(image("later").get("manifests/1").await.status, 429);
+    image("later").get("manifests/1").await.expect_status(429);
     image("web").assert_has("1", known).await;
     assert_eq!(upstream.requests().len(), requests, "requests after a 429");
 }

@@ -79,7 +79,7 @@ async fn only_unshared_files_are_cleaned(registry: &SweptCluster, unused: &Image
     registry.clean_after(ahead).await;
     // A machine that has the image only asks for its tag.
     let image = registry.admin.image("hub/library/web");
-    assert_eq!(image.head("manifests/1").await.status, 200);
+    image.head("manifests/1").await.expect_status(200);
     registry.clean_after(ahead + DAY + HOUR).await;
 
     let mut events = registry.admin.history().await;

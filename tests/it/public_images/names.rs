@@ -20,19 +20,19 @@ async fn own_and_public_images_never_replace_each_other() {
     assert_eq!(image.tags(Some(1)).await, ["1", "2"]);
     // Only a manifest that a client has pulled lets the registry ask for a blob.
     let unnamed = digest_of(&small_image(5).blobs[1]);
-    assert_eq!(image.get(&format!("blobs/{unnamed}")).await.status, 404);
+    image.get(&format!("blobs/{unnamed}")).await.expect_status(404);
     assert!(!upstream.has_seen(&unnamed));
     let referrers = format!("referrers/{}", small_image(3).digest());
     let none = image.get(&referrers).await;
-    assert_eq!(none.status, 404);
+    none.expect_status(404);
     assert_eq!(none.json()["errors"][0]["code"], "MANIFEST_UNKNOWN");
 
     let wish = json!({"name": "pull", "scopes": ["read-matching"], "crates": ["image:platform/*"]});
     let (_, token) = cluster.admin().create_token("admin", &wish).await;
     let limited = cluster.admin().with_token(&token);
     let stranger = cluster.admin().with_token(NO_TOKEN);
-    assert_eq!(limited.image("hub/library/web").get("manifests/1").await.status, 403);
-    assert_eq!(stranger.image("hub/library/web").get("manifests/1").await.status, 401);
+    limited.image("hub/library/web").get("manifests/1").await.expect_status(403);
+    stranger.image("hub/library/web").get("manifests/1").await.expect_status(401);
 }
 
 async fn containerd_gets_the_image_of_the_host_that_it_names(
@@ -88,10 +88,10 @@ async fn no_one_changes_public_names(cluster: &Cluster, upstream: &ImageUpstream
         public.delete("manifests/1").await,
         own.send(Method::POST, &from_host, None, &[]).await,
     ] {
-        assert_eq!(refused.status, 403, "{}", refused.text());
+        refused.expect_status(403);
         assert!(refused.text().contains("public images of the upstream"));
     }
     // A build pushes the layers of its public base image like all others.
     let layer = digest_of(&small_image(3).blobs[1]);
-    assert_eq!(own.mount(&layer, Some("hub/library/web")).await.status, 202);
+    own.mount(&layer, Some("hub/library/web")).await.expect_status(202);
 }

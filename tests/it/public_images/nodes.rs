@@ -98,7 +98,7 @@ async fn a_bad_version_spares_shared_layers(
     cluster.wait_converged().await;
 
     let base = format!("blobs/{}", digest_of(b"base"));
-    assert_eq!(web[1].get(&base).await.status, 403);
+    web[1].get(&base).await.expect_status(403);
     web[0].get("manifests/2").await.expect_ok("the manifest");
     web[1].get(&base).await.expect_ok("a shared layer");
     web[1].get("manifests/3").await.expect_ok("a wrong size");

@@ -43,7 +43,7 @@ async fn a_bad_maven_upstream_changes_nothing_that_clients_have() {
     }
     let requests = upstream.files.requests().len();
     let unknown = get(&admin, "org.example:never-requested:1.0", ".pom").await;
-    assert_eq!(unknown.status, 503, "{}", unknown.text());
+    unknown.expect_status(503);
     assert!(unknown.header("retry-after").is_some());
     assert_eq!(upstream.files.requests().len(), requests);
 }
@@ -69,7 +69,7 @@ async fn changed_files_need_an_administrator(cluster: &Cluster, upstream: &Maven
     let first = get(&admin, artifact, ".jar.sha1").await.expect_ok(artifact);
     upstream.write(&MavenUpstream::path(artifact, ".jar"), "other classes");
     let refused = get(&admin, artifact, ".jar").await;
-    assert_eq!(refused.status, 502, "{}", refused.text());
+    refused.expect_status(502);
     let version = "maven/org.example:changed@1.0";
     assert!(refused.text().contains(&format!("upstream accept {version}")));
     assert_eq!(get(&admin, artifact, ".jar.sha1").await.body, first.body);
@@ -103,7 +103,7 @@ async fn only_listed_versions_are_removed(
     let events = admin.recorded("public_version_removed", 1).await;
     assert_eq!(events.len(), 1);
     assert_eq!(versions(admin, "cut").await, ["1.0"]);
-    assert_eq!(get(admin, &removed, ".jar").await.status, 403);
+    get(admin, &removed, ".jar").await.expect_status(403);
     assert_arrives(admin, upstream, &unlisted).await;
 }
 
@@ -116,7 +116,7 @@ async fn a_package_is_as_old_as_its_first_version(admin: &Client, upstream: &Mav
         upstream.publish_at(&format!("org.example:{artifact}"), &[], last_week);
     }
     assert_arrives(admin, upstream, "org.example:old:2.0").await;
-    assert_eq!(get(admin, "org.example:new:2.0", ".jar").await.status, 403);
+    get(admin, "org.example:new:2.0", ".jar").await.expect_status(403);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -147,17 +147,17 @@ async fn nodes_share_probes_and_each_name_has_one_repository() {
         "/maven/androidx/core/third/maven-metadata.xml".to_owned(),
     ];
     for address in &missing {
-        assert_eq!(clients[0].get(address).await.status, 404, "{address}");
+        clients[0].get(address).await.expect_status(404);
     }
     let requests = android.files.requests().len();
     for address in &missing {
-        assert_eq!(clients[0].get(address).await.status, 404, "{address}");
+        clients[0].get(address).await.expect_status(404);
     }
     assert_eq!(android.files.requests().len(), requests);
     // The other nodes have not asked the upstream themselves.
     android.files.fail(UpstreamFault::Down);
     for (client, address) in clients[1..].iter().cycle().zip(&missing) {
-        assert_eq!(client.get(address).await.status, 404, "{address}");
+        client.get(address).await.expect_status(404);
     }
     wrong_checksums_need_an_administrator(&cluster, &central).await;
     a_wrong_sha256_can_be_accepted(&cluster, &central).await;
@@ -170,7 +170,7 @@ async fn a_wrong_sha256_can_be_accepted(cluster: &Cluster, upstream: &MavenUpstr
     files.remove(&format!("{jar}.sha1"));
     files.write_document(&format!("{jar}.sha256"), "0".repeat(64));
     let admin = cluster.admin();
-    assert_eq!(get(&admin, artifact, ".jar").await.status, 502);
+    get(&admin, artifact, ".jar").await.expect_status(502);
     cluster.command(&["upstream", "accept", version]).await;
     assert_arrives(&admin, upstream, artifact).await;
 }
@@ -183,7 +183,7 @@ async fn wrong_checksums_need_an_administrator(cluster: &Cluster, upstream: &Mav
     let (clients, accept) = (cluster.admins(), ["upstream", "accept", version]);
     for client in &clients {
         let refused = get(client, artifact, ".jar").await;
-        assert_eq!(refused.status, 502);
+        refused.expect_status(502);
         assert!(refused.text().contains(&accept.join(" ")));
     }
     files.write_file(&jar, "<html>Log in</html>");
@@ -191,7 +191,7 @@ async fn wrong_checksums_need_an_administrator(cluster: &Cluster, upstream: &Mav
     files.write_file(&jar, "classes");
     cluster.command(&accept).await;
     files.write_file(&jar, "other classes");
-    assert_eq!(get(&clients[0], artifact, ".jar").await.status, 502);
+    get(&clients[0], artifact, ".jar").await.expect_status(502);
     files.write_file(&jar, "classes");
     for client in clients.iter().rev() {
         assert_arrives(client, upstream, artifact).await;

@@ -15,7 +15,7 @@ async fn no_private_maven_name_reaches_the_upstream() {
     deploy(&admin, "com.acme:kit:1.0", &[]).await;
     for artifact in ["com.acme:kit:99.0", "com.acme.shop:next:1.0"] {
         upstream.publish(artifact, &[]);
-        assert_eq!(get(&admin, artifact, ".pom").await.status, 404);
+        get(&admin, artifact, ".pom").await.expect_status(404);
     }
     assert_eq!(listed(&admin, "com/acme/kit", "version").await, ["1.0"]);
     upstream.publish("org.example:lib:1.0-SNAPSHOT", &[]);
@@ -31,8 +31,7 @@ async fn no_private_maven_name_reaches_the_upstream() {
         ".meta/prefixes.txt",
         "archetype-catalog.xml",
     ] {
-        let answer = admin.get(&format!("/maven/{address}")).await;
-        assert_eq!(answer.status, 404, "{address}");
+        admin.get(&format!("/maven/{address}")).await.expect_status(404);
     }
     for text in ["acme", "example", "prefixes", "archetype"] {
         assert!(!upstream.files.has_seen(text), "{text}");
@@ -45,8 +44,7 @@ async fn no_private_maven_name_reaches_the_upstream() {
     deploy(&admin, "org.shop:own-maven-plugin:1.0", &[]).await;
     offer_plugin(&upstream, "org/shop");
     assert_eq!(listed(&admin, "org/shop", "prefix").await, ["own"]);
-    let in_version = admin.get("/maven/org/shop/own-maven-plugin/1.0/maven-metadata.xml");
-    assert_eq!(in_version.await.status, 404);
+    admin.get("/maven/org/shop/own-maven-plugin/1.0/maven-metadata.xml").await.expect_status(404);
     assert!(!upstream.files.has_seen("shop"));
 }
 

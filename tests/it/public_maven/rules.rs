@@ -33,7 +33,7 @@ pub(crate) async fn young_versions_are_refused(cluster: &Cluster, upstream: &Mav
     assert_refused(&admin, &young, "a day old").await;
     get(&admin, &used, ".pom").await.expect_ok("a POM");
     let looked = path(&unused, ".jar");
-    assert_eq!(admin.send(Method::HEAD, &looked, None).await.status, 200);
+    admin.send(Method::HEAD, &looked, None).await.expect_status(200);
     get(&admin, &unused, ".jar.sha1").await.expect_ok("a hash");
     let uses = admin.recorded("public_file_used", 1).await;
     assert!(uses[0].to_string().contains("\"MIT\""), "{uses:?}");

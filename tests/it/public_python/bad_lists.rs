@@ -112,7 +112,7 @@ async fn outdated_answers_hide_nothing_and_removals_take_15_minutes() {
     })
     .await;
     let refused = client.get(&path).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    refused.expect_status(403);
     let allow = "policy allow pypi/left-pad@1.1 --rule removed";
     assert!(refused.text().contains(allow), "{}", refused.text());
 
@@ -154,7 +154,7 @@ async fn an_upstream_that_loses_files_of_many_packages_removes_none() {
     assert_eq!(count_listed().await, lost.len());
     cluster.jump(32 * MINUTE);
     wait_until("one file is left out", async || count_listed().await == lost.len() - 1).await;
-    assert_eq!(client.get(&path(&lost[0])).await.status, 403);
+    client.get(&path(&lost[0])).await.expect_status(403);
     let log = cluster.nodes[0].said();
     assert!(log.contains("an upstream has removed files"), "{log}");
 }
@@ -175,8 +175,7 @@ async fn a_quarantined_package_is_refused_immediately() {
     let checked = checked_list(&client, &upstream, "left-pad").await;
     assert!(yanked(&checked, &wheel).is_some(), "{checked}");
     let address = file_path(&client, &wheel).await;
-    let refused = client.get(&address).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    client.get(&address).await.expect_status(403);
 
     upstream.write_document("left-pad", sound);
     checked_list(&client, &upstream, "left-pad").await;

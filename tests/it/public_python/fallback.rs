@@ -36,6 +36,6 @@ async fn with_a_mirror_the_fallback_has_no_effect() {
     let client = cluster.admin();
     let listed = get_list(&client, "left-pad").await.expect_ok("a list");
     assert_eq!(listed.json()["versions"][0], "1.0");
-    assert_eq!(get_list(&client, "elsewhere").await.status, 404);
+    get_list(&client, "elsewhere").await.expect_status(404);
     assert_eq!(fallback.requests().len(), 0);
 }

@@ -59,8 +59,7 @@ async fn assert_parts_arrive(client: &Client, file: &PythonFile) {
         assert_eq!(answer.header("content-range"), Some(&*sent), "{range}");
         assert!(answer.status == 206 && answer.body == file.bytes[part]);
     }
-    let after = get_with(client, &path(file), &[("range", "bytes=99999999-")]).await;
-    assert_eq!(after.status, 416);
+    get_with(client, &path(file), &[("range", "bytes=99999999-")]).await.expect_status(416);
     let other = [("range", "bytes=0-0"), ("if-range", "\"other\"")];
     assert!(get_with(client, &path(file), &other).await.body == file.bytes);
 }

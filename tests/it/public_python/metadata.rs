@@ -51,8 +51,8 @@ async fn metadata_is_verified_and_outlasts_the_upstream() {
     assert_eq!(upstream.file_requests(), 0);
     assert_has_metadata(&client, missing).await;
     assert_has_metadata(&client, forged).await;
-    assert_eq!(client.get(&metadata_path(&broken)).await.status, 502);
-    assert_eq!(client.get(&metadata_path(&source)).await.status, 404);
+    client.get(&metadata_path(&broken)).await.expect_status(502);
+    client.get(&metadata_path(&source)).await.expect_status(404);
 
     cluster.nodes[0].stop().await;
     upstream.recover();
@@ -61,7 +61,7 @@ async fn metadata_is_verified_and_outlasts_the_upstream() {
     for file in &wheels {
         assert_has_metadata(&client, file).await;
     }
-    assert_eq!(client.get(&metadata_path(&broken)).await.status, 503);
+    client.get(&metadata_path(&broken)).await.expect_status(503);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -150,7 +150,7 @@ pub(crate) async fn only_bytes_of_a_wheel_count(cluster: &mut Cluster, upstream:
     let own_file = PythonFile::from(&own);
     for file in [&public, &own_file, &unused] {
         assert_has_metadata(&looks, file).await;
-        assert_eq!(looks.send(Method::HEAD, &path(file), None).await.status, 200);
+        looks.send(Method::HEAD, &path(file), None).await.expect_status(200);
     }
     for file in [&public, &own_file] {
         let first = get_with(&part, &path(file), &[("range", "bytes=0-9")]).await;
@@ -158,7 +158,7 @@ pub(crate) async fn only_bytes_of_a_wheel_count(cluster: &mut Cluster, upstream:
         assert!(first.status == 206 && caching.contains("no-cache"), "{caching}");
         admin.recorded("public_file_used", 1).await;
         let known = [("if-none-match", first.header("etag").expect("an ETag"))];
-        assert_eq!(get_with(&again, &path(file), &known).await.status, 304);
+        get_with(&again, &path(file), &known).await.expect_status(304);
     }
 
     let hide = json!([{"name": "not yet", "hide": {"package": "pypi:*"}}]);

@@ -30,17 +30,17 @@ async fn private_names_stay_here(cluster: &Cluster, upstream: &PypiUpstream, str
         upstream.add(&higher);
         for client in [&admin, stranger] {
             for address in [path(&higher), path(&higher) + ".metadata"] {
-                assert_eq!(client.get(&address).await.status, 404, "{address}");
+                client.get(&address).await.expect_status(404);
             }
         }
     }
     for name in ["acme-secret", "Acme_Secret", "ACME.-secret", "Secret.Tool"] {
         assert_eq!(versions(&list(&admin, name).await), ["1.0"], "{name}");
     }
-    assert_eq!(get_list(&admin, "Acme_Secret.Plan").await.status, 404);
+    get_list(&admin, "Acme_Secret.Plan").await.expect_status(404);
     let hidden = get_list(stranger, "Secret_Tool").await;
     let unknown = get_list(stranger, "nowhere").await;
-    assert_eq!(hidden.status, 404);
+    hidden.expect_status(404);
     assert_eq!(hidden.text(), unknown.text().replace("nowhere", "secret-tool"));
     for name in ["..%2Fsecret", "secret%00", "-secret"] {
         let status = get_list(&admin, name).await.status;
@@ -85,7 +85,7 @@ async fn only_a_claim_takes_a_public_name(
     admin.publish(&fork).await.expect_ok("a fork");
     let revalidated = get_again(&admin, &cached, "left-pad").await;
     assert_eq!(versions(&revalidated.expect_ok("ours").json()), ["1.0"]);
-    assert_eq!(admin.get(&path(&public)).await.status, 404);
+    admin.get(&path(&public)).await.expect_status(404);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -96,7 +96,7 @@ async fn public_python_lists_need_level_15_and_then_have_two_forms() {
     let mut cluster = setup.start().await;
     let client = cluster.admin();
     let early = get_list(&client, "tool").await;
-    assert_eq!(early.status, 503);
+    early.expect_status(503);
     assert!(early.text().contains("feature level 15"), "{}", early.text());
     assert_eq!(upstream.requests().len(), 0);
 
@@ -108,7 +108,7 @@ async fn public_python_lists_need_level_15_and_then_have_two_forms() {
     wait_until("the level has risen", is_enabled).await;
 
     let json = get_list(&client, "tool").await;
-    assert_eq!(get_again(&client, &json, "tool").await.status, 304);
+    get_again(&client, &json, "tool").await.expect_status(304);
     let known = [("if-none-match", json.header("etag").expect("an ETag"))];
     let html = get_with(&client, &list_path("tool"), &known).await;
     assert_eq!(html.header("content-type"), Some("text/html; charset=utf-8"));

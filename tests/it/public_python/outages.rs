@@ -51,7 +51,7 @@ async fn python_builds_continue_without_the_upstream() {
     upstream.fail(UpstreamFault::Throttling { seconds: 3600 });
     for node in cluster.admins() {
         let unknown = get_list(&node, "never-requested").await;
-        assert_eq!(unknown.status, 503, "{}", unknown.text());
+        unknown.expect_status(503);
         assert!(unknown.header("retry-after").is_some());
     }
 }

@@ -88,11 +88,11 @@ async fn each_python_name_comes_from_one_index() {
 
     assert!(admin.get("/upstream/pytorch/torch").await.text().contains(NIGHTLY));
     assert!(admin.get("/upstream/pypi/torch").await.text().contains("pytorch/torch"));
-    assert_eq!(get_list(&admin, "pytorch-triton-rocm").await.status, 404);
+    get_list(&admin, "pytorch-triton-rocm").await.expect_status(404);
     assert!(!indexes.pypi.has_seen("torch") && !indexes.pytorch.has_seen("sympy"));
 
     deny(&open, "pytorch/torch@2.9.0.dev20250801").await;
-    assert_eq!(admin.get(&path(&wheel)).await.status, 403);
+    admin.get(&path(&wheel)).await.expect_status(403);
 }
 
 async fn broken_files_are_refused(client: &Client, indexes: &Indexes) {

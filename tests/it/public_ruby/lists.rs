@@ -74,7 +74,7 @@ async fn grown(cluster: &Cluster, known: Option<&Answer>, name: &str) -> Answer 
         assert!(has_grown, "the list does not only grow");
         let end = end_after(&node, known).await;
         if known.body == list.body {
-            assert_eq!(end.status, 304);
+            end.expect_status(304);
             continue;
         }
         assert_eq!((end.status, end.header("etag")), (206, list.header("etag")));

@@ -17,7 +17,7 @@ async fn no_list_of_gems_mixes_two_owners() {
     files_reveal_no_private_name(&cluster, &upstream).await;
     publish(&admin, &Gem::new("acme_kit", "1.0")).await;
     assert_eq!(versions(&admin, "acme_kit").await, ["1.0"]);
-    assert_eq!(download(&admin, &higher).await.status, 404);
+    download(&admin, &higher).await.expect_status(404);
     assert_eq!(download(&admin, &public).await.body, public.bytes());
     let dates = admin.get("/gems/api/v1/versions/http-2.json").await.json();
     assert_eq!(dates[0]["created_at"], public.created_at);
@@ -41,7 +41,7 @@ async fn no_list_of_gems_mixes_two_owners() {
         assert_eq!(found, expected, "{list}");
     }
     let hidden = Gem::new("secret-3", "1.0");
-    assert_eq!(download(&stranger, &hidden).await.status, 404);
+    download(&stranger, &hidden).await.expect_status(404);
     for path in ["info/secret-3", "info/..%2Fsecret", "gems/secret%00-1.gem"] {
         let status = stranger.get(&format!("/gems/{path}")).await.status;
         assert!([400, 404].contains(&status), "{path}: {status}");
@@ -54,8 +54,7 @@ pub(crate) async fn files_reveal_no_private_name(cluster: &Cluster, upstream: &G
     let (admin, own) = (cluster.admin(), Gem::new("secret-3", "1.0"));
     publish(&admin, &own).await;
     assert_eq!(download(&admin, &own).await.body, own.bytes());
-    let missing = download(&admin, &Gem::new("secret-3", "2.0")).await;
-    assert_eq!(missing.status, 404);
+    download(&admin, &Gem::new("secret-3", "2.0")).await.expect_status(404);
     let is_revealed = upstream.has_seen("secret");
     assert!(!is_revealed, "the upstream sees a part of a private name");
 }

@@ -37,7 +37,7 @@ async fn refused_gems_are_missing_or_name_their_rule() {
     let is_recorded = async || upstream.has_seen("info/helper");
     wait_until("the node reads what 1.2 needs", is_recorded).await;
     let refused = download(&admin, &young).await;
-    assert_eq!(refused.status, 403);
+    refused.expect_status(403);
     assert!(refused.text().contains("gems/left_pad@1.2 --rule 'a day old'"));
     admin.recorded("public_file_used", 1).await;
 
@@ -84,8 +84,7 @@ async fn a_yanked_platform_is_refused_after_15_minutes() {
     })
     .await;
     assert!(15 < minutes, "removed after {minutes} minutes");
-    let refused = download(&admin, &java).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    download(&admin, &java).await.expect_status(403);
     download(&admin, &plain).await.expect_ok("another platform");
 }
 

@@ -80,5 +80,5 @@ async fn recalls_respect_reading_limits() {
         assert_eq!(hidden, without_name(client, "absent").await);
     }
     let path = format!("/api/v1/recall?version={DEBUG}");
-    assert_eq!(admin.with_token(NO_TOKEN).get(&path).await.status, 401);
+    admin.with_token(NO_TOKEN).get(&path).await.expect_status(401);
 }

@@ -170,7 +170,7 @@ async fn an_audit_shows_what_a_cache_hides() {
     let audit = "/npm/-/npm/v1/security/advisories/bulk";
     job.post(audit, &claimed).await.expect_ok("an audit");
     assert_eq!(recall(&admin, "npm/debug@4.4.3").await["projects"][0], API);
-    assert_eq!(job.get(&npm_tarball_path(&young)).await.status, 403);
+    job.get(&npm_tarball_path(&young)).await.expect_status(403);
 }
 
 /// Deploys an artifact of `com.acme`, which can need `kit`.

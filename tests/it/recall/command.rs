@@ -19,8 +19,7 @@ async fn company() -> Company {
     company.download(&api, &company.public("debug", "4.4.2")).await;
     api.image("shop/api").push("1.0", &small_image(1)).await;
     for (job, name) in [(&api, "@acme/client"), (&batch, "@acme/batch")] {
-        let published = job.publish(&NpmPackage::new(name, "1.0.0")).await;
-        published.expect_ok(name);
+        job.publish(&NpmPackage::new(name, "1.0.0")).await.expect_ok(name);
     }
     let pods = company.job("gitlab:shop/deploy").image("shop/api");
     pods.assert_has("1.0", &small_image(1)).await;
@@ -93,7 +92,7 @@ async fn each_output_ends_with_a_command_that_works() {
         &blocked,
         &["client 1.0.0 (earlier in this recall)", "yanked     npm:@acme/batch 1.0.0\n"],
     );
-    assert_eq!(image.get("manifests/1.0").await.status, 403);
+    image.get("manifests/1.0").await.expect_status(403);
 
     // The first command also undoes what the second one has added.
     assert_has(&follow(cluster, &yanked).await, &["3 releases: 3 restored."]);

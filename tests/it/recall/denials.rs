@@ -52,7 +52,7 @@ async fn a_denial_outlasts_new_policies_and_general_exceptions() {
     for node in cluster.admins() {
         for path in &denied {
             let refusal = node.get(path).await;
-            assert_eq!(refusal.status, 403, "{path}");
+            refusal.expect_status(403);
             assert!(refusal.text().contains("the policy denies"), "{refusal:?}");
         }
         node.get(&npm_tarball_path(&good)).await.expect_ok("another");
@@ -65,7 +65,7 @@ async fn a_denial_outlasts_new_policies_and_general_exceptions() {
     cluster.command(&exception).await;
     admin.get(&denied[0]).await.expect_ok("an exception");
     cluster.command(&deny).await;
-    assert_eq!(admin.get(&denied[0]).await.status, 403);
+    admin.get(&denied[0]).await.expect_status(403);
 
     let undo = [&both[..], &["--undo"]].concat();
     cluster.command(&undo).await;
@@ -166,8 +166,7 @@ async fn a_long_list_of_versions_is_denied_and_undone() {
     rules.retain(|rule| rule["name"] != "npm/worm-0@1.0.0 denied");
     rules.push(json!({"name": "npm/kit denied", "deny": {"upstream": "npm", "crate": "kit"}}));
     let body = Some(policy.to_string().into());
-    let replaced = admin.send(Method::PUT, "/api/v1/policy", body).await;
-    replaced.expect_ok("a policy with all denials");
+    admin.send(Method::PUT, "/api/v1/policy", body).await.expect_ok("a policy with all denials");
     assert_eq!(status(&good).await, 403);
     cluster.command(&["policy", "deny", "npm/kit", "--undo"]).await;
 
@@ -205,8 +204,7 @@ async fn denials_of_both_releases_hold_during_and_after_an_upgrade() {
     let expect = async |cluster: &Cluster, statuses: [u16; 3]| {
         for node in cluster.admins() {
             for (package, status) in packages.iter().zip(statuses) {
-                let answer = node.get(&npm_tarball_path(package)).await;
-                assert_eq!(answer.status, status, "{}", answer.text());
+                node.get(&npm_tarball_path(package)).await.expect_status(status);
             }
         }
     };

@@ -69,8 +69,7 @@ fn text(value: &Value) -> String {
 async fn mark(admin: &Client, id: &str, version: &str, yanked: bool, message: &str) {
     let path = format!("/api/v1/package/version?id={id}&version={version}");
     let body = json!({"yanked": yanked, "message": message}).to_string();
-    let marked = admin.send(Method::PATCH, &path, Some(body.into())).await;
-    marked.expect_ok(&path);
+    admin.send(Method::PATCH, &path, Some(body.into())).await.expect_ok(&path);
 }
 
 /// Publishes each version of the crate `anvils` and of the npm package.
@@ -148,8 +147,7 @@ async fn an_undo_restores_only_what_its_withdrawal_has_changed() {
     let admin = cluster.admin();
     let path = format!("/api/v1/package/version?id={UI}&version=1.0.0");
     let reason = json!({"reason": "a key"}).to_string();
-    let removed = admin.send(Method::DELETE, &path, Some(reason.into())).await;
-    removed.expect_ok("a removal");
+    admin.send(Method::DELETE, &path, Some(reason.into())).await.expect_ok("a removal");
     let digest = small_image(1).digest();
     let releases =
         [(UI, "1.0.0"), (UI, "9.0.0"), ("absent", "1.0.0"), (API, &digest), ("anvils", "1.0.0")];
@@ -197,23 +195,21 @@ async fn a_blocked_image_can_be_neither_pulled_nor_pushed() {
     let etag = format!("\"{digest}\"");
     let (path, cached) = (image.path("manifests/1"), [("if-none-match", etag.as_str())]);
     let revalidated = admin.try_send(Method::GET, &path, None, &cached).await;
-    assert_eq!(revalidated.expect("an answer").status, 403);
+    revalidated.expect("an answer").expect_status(403);
     skopeo_prints_the_reason(&cluster).await;
 
-    assert_eq!(image.push_manifest("new", &index).await.status, 403);
+    image.push_manifest("new", &index).await.expect_status(403);
     let copied = admin.image("shop/copy").try_push("1", &index).await;
     assert!(copied.expect_err("a copy").to_string().contains("SEC-77"));
-    let removed = image.delete(&format!("manifests/{digest}")).await;
-    assert_eq!(removed.status, 202);
-    assert_eq!(image.push_manifest("1", &index).await.status, 403);
+    image.delete(&format!("manifests/{digest}")).await.expect_status(202);
+    image.push_manifest("1", &index).await.expect_status(403);
 
     // For those who cannot see the image, its block does not exist.
     let readers = json!({"readers": ["admin"]});
-    let limited = admin.put_json(&format!("/api/v1/limits/{API}"), &readers).await;
-    limited.expect_ok("a reading limit");
+    admin.put_json(&format!("/api/v1/limits/{API}"), &readers).await.expect_ok("a reading limit");
     let bob = admin.publisher_of("bob", &["image:*"]).await;
     let platform = format!("manifests/{}", index.parts[0].digest());
-    assert_eq!(bob.image("shop/api").get(&platform).await.status, 404);
+    bob.image("shop/api").get(&platform).await.expect_status(404);
     bob.image("bobs").push("1", &index).await;
 
     assert_eq!(withdraw(&admin, "undo", &[(API, &digest)]).await, ["changed"]);
@@ -283,8 +279,7 @@ async fn an_own_version_includes_its_local_versions_and_platforms() {
     for (python, ruby) in [("2.0", "2.0"), ("2.0+cpu", "2.0-java"), ("2.0.1", "2.0.1")] {
         let (wheel, gem) = (Wheel::new("kit", python), Gem::new("kit", ruby).bytes());
         admin.publish(&wheel).await.expect_ok(python);
-        let pushing = admin.send(Method::POST, "/gems/api/v1/gems", Some(gem.into()));
-        pushing.await.expect_ok(ruby);
+        admin.send(Method::POST, "/gems/api/v1/gems", Some(gem.into())).await.expect_ok(ruby);
     }
 
     for (asked, expected) in [

@@ -54,8 +54,7 @@ pub(super) async fn publish(admin: &Client, bytes: usize) -> Vec<Sample> {
         "/files/acme/own/1.0/own.zip",
     ] {
         let archive = zip(&[("go.mod", "module example.com/own\n"), ("noise", &noise(bytes))]);
-        let answer = admin.send(Method::PUT, path, Some(archive.into())).await;
-        assert!(answer.status < 300, "{path}: {}", answer.text());
+        admin.send(Method::PUT, path, Some(archive.into())).await.expect_success();
         paths.push(path.to_owned());
     }
     admin.publish_sample("maven", "own").await;

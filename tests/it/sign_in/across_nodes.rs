@@ -24,8 +24,7 @@ async fn sign_in_works_across_nodes() {
 
     // Only pages accept the secret of a session.
     let secret = device.cookie("cratekeeper-session").expect("a session");
-    let refused = cluster.admin().with_token(&secret).get("/api/v1/teams").await;
-    assert_eq!(refused.status, 401, "{}", refused.text());
+    cluster.admin().with_token(&secret).get("/api/v1/teams").await.expect_status(401);
 
     // The balancer sends each request to the next node.
     let another = Visitor::new(&cluster.public_url);

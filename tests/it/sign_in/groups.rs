@@ -22,8 +22,7 @@ async fn groups_update_roles_and_teams() {
     publish(&admin, "1.0.0").await.expect_ok("a crate");
     let owners = json!({"users": ["team:platform"]}).to_string();
     let path = "/api/v1/crates/anvils/owners";
-    let added = admin.send(Method::PUT, path, Some(owners.into())).await;
-    added.expect_ok("a team as owner");
+    admin.send(Method::PUT, path, Some(owners.into())).await.expect_ok("a team as owner");
 
     choose(&provider, Some(json!(["chess-club", "rust-dev"])));
     let (phone, laptop) = (Visitor::new(&cluster.public_url), Visitor::new(&cluster.public_url));
@@ -63,7 +62,7 @@ async fn groups_update_roles_and_teams() {
     let (_, reading) = admin.create_token("alice", &scopes).await;
     for reader in [&alice, &admin.with_token(&reading)] {
         let refused = publish(reader, "1.4.0").await;
-        assert_eq!(refused.status, 403, "{}", refused.text());
+        refused.expect_status(403);
         let reason = "the account `alice` has the role reader, which does not allow `publish-";
         assert!(refused.detail().contains(reason), "{}", refused.text());
     }

@@ -21,8 +21,7 @@ async fn provider_outages_are_harmless() {
     provider.reply("/", Reply::status(503));
     let cluster = signing_in(2, &provider).start().await;
     let bob = cluster.admin().publisher("bob").await;
-    let published = bob.publish(&Package::new("anvils", "1.0.0")).await;
-    published.expect_ok("a publish during the outage");
+    bob.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a publish during the outage");
     let device = Visitor::new(&cluster.public_url);
     let start = "/login?to=/me";
     let refused = device.get(start).await;
@@ -61,8 +60,7 @@ async fn old_keys_outlast_an_empty_answer(client: &Client, provider: &IdentityPr
     assert!(accepted().await, "the node does not know the keys");
     let (before, unknown) = (provider.requests("/keys"), unknown_key(provider));
     provider.reply("/keys", Reply::json(200, &json!({"keys": []})));
-    let refused = report_sign_out(client, &unknown).await;
-    assert_eq!(refused.status, 503, "{}", refused.text());
+    report_sign_out(client, &unknown).await.expect_status(503);
     assert_eq!(provider.requests("/keys"), before + 1);
     assert!(accepted().await, "an empty answer has replaced the keys");
 }

@@ -62,8 +62,7 @@ pub(crate) async fn sessions_end_on_all_nodes(cluster: &Cluster, provider: &Iden
     // The person also signs out at the provider.
     let approved = device.get(&link_to_provider(&page.text())).await;
     let elsewhere = device.get(approved.target()).await;
-    let ended = device.get(elsewhere.target()).await;
-    ended.expect_ok("a sign-out at the provider");
+    device.get(elsewhere.target()).await.expect_ok("a sign-out at the provider");
 }
 
 async fn only_logout_tokens_end_sessions(cluster: &Cluster, provider: &IdentityProvider) {
@@ -78,13 +77,11 @@ async fn only_logout_tokens_end_sessions(cluster: &Cluster, provider: &IdentityP
     let with_nonce = provider.logout_token("1");
     provider.recover();
     for token in [id_token, with_nonce] {
-        let refused = report_sign_out(&client, &token).await;
-        assert_eq!(refused.status, 400, "{}", refused.text());
+        report_sign_out(&client, &token).await.expect_status(400);
     }
     wait_for_login(cluster, &phone, Some("alice")).await;
 
-    let ended = report_sign_out(&client, &provider.logout_token("1")).await;
-    ended.expect_ok("a logout token");
+    report_sign_out(&client, &provider.logout_token("1")).await.expect_ok("a logout token");
     for device in [&phone, &laptop] {
         wait_for_login(cluster, device, None).await;
     }

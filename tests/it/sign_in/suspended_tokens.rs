@@ -46,7 +46,7 @@ async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
     );
     for client in clients(&alice) {
         let suspended = client.get(PATH).await;
-        assert_eq!(suspended.status, 401, "{}", suspended.text());
+        suspended.expect_status(401);
         assert!(suspended.detail().starts_with(&reason), "{}", suspended.text());
     }
     for client in clients(&ci).iter().chain(&clients(&cluster.admin_token)) {

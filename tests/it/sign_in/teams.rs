@@ -55,13 +55,12 @@ async fn crates_keep_an_owner_who_can_act(admin: &Client) {
         admin.send(method, path, Some(body.into())).await
     };
     let (add, remove) = (Method::PUT, Method::DELETE);
-    let added = change(add.clone(), "team:platform").await;
-    added.expect_ok("a team as owner");
+    change(add.clone(), "team:platform").await.expect_ok("a team as owner");
     let removed = change(remove.clone(), "alice").await;
     removed.expect_ok("the team stays an owner");
     let team = "/api/v1/teams/platform";
     let refused = admin.delete(team).await;
-    assert_eq!(refused.status, 409, "{}", refused.text());
+    refused.expect_status(409);
     let reason = "no other owner could manage anvils";
     assert!(refused.detail().contains(reason), "{}", refused.text());
 
@@ -72,8 +71,7 @@ async fn crates_keep_an_owner_who_can_act(admin: &Client) {
         let removed = admin.delete(path).await.expect_ok(path).json();
         assert!(removed["crates_without_owner"][0].is_null(), "{removed}");
     }
-    let refused = change(remove, "alice").await;
-    assert_eq!(refused.status, 400, "{}", refused.text());
+    change(remove, "alice").await.expect_status(400);
     let disabled = admin.delete("/api/v1/accounts/alice").await;
     let disabled = disabled.expect_ok("the last owner").json();
     assert_eq!(disabled["crates_without_owner"], json!(["anvils"]));
@@ -89,12 +87,10 @@ pub(crate) async fn former_members_publish_nothing(cluster: &Cluster) {
     cluster.command(&["team", "create", "smiths"]).await;
     let crates: Vec<String> = (0..CLIENTS).map(|number| format!("hammer-{number}")).collect();
     for name in &crates {
-        let published = admin.publish(&Package::new(name, "0.1.0")).await;
-        published.expect_ok(name);
+        admin.publish(&Package::new(name, "0.1.0")).await.expect_ok(name);
         let path = format!("/api/v1/crates/{name}/owners");
         let owners = json!({"users": ["team:smiths"]}).to_string();
-        let added = admin.send(Method::PUT, &path, Some(owners.into()));
-        added.await.expect_ok("a team as owner");
+        admin.send(Method::PUT, &path, Some(owners.into())).await.expect_ok("a team as owner");
     }
     // Without this delay, a removal rarely comes between a decision and its append.
     cluster.nodes[0].hold_up("decided=sleep(10)").await;

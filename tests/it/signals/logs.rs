@@ -54,7 +54,7 @@ async fn only_faults_show_cargo_their_request_id_on_one_node() {
     let cluster = one_node().await;
     let admin = cluster.admin();
     let missing = admin.download("nothing", "1.0.0").await;
-    assert_eq!(missing.status, 404);
+    missing.expect_status(404);
     let id = missing.header("x-request-id").expect("an id");
     assert!(!missing.detail().contains(id), "{}", missing.detail());
 

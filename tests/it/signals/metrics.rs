@@ -139,18 +139,16 @@ async fn work(cluster: &mut Cluster) {
         publisher.publish(&package).await.expect_ok("a publish");
         publisher.publish(&package).await.expect_ok("the same");
         let other = package.source("//! Different.\n");
-        assert_eq!(publisher.publish(&other).await.status, 409);
+        publisher.publish(&other).await.expect_status(409);
         read(cluster, place, name).await;
     }
     let garbage = admin.publish_frame(Bytes::from_static(b"garbage")).await;
     assert_eq!(garbage.status, 413, "its lengths make no sense");
     let stranger = admin.with_token("ck_0000000000000000000000000000000000000000000");
-    assert_eq!(stranger.publish(&Package::new("no", "1.0.0")).await.status, 401);
+    stranger.publish(&Package::new("no", "1.0.0")).await.expect_status(401);
     let versions = serde_json::json!({"versions": []});
-    let log = admin.post("/api/v1/log/proofs", &versions).await;
-    log.expect_ok("the version log");
-    let yanked = admin.delete("/api/v1/crates/first/1.0.0/yank").await;
-    yanked.expect_ok("a yank");
+    admin.post("/api/v1/log/proofs", &versions).await.expect_ok("the version log");
+    admin.delete("/api/v1/crates/first/1.0.0/yank").await.expect_ok("a yank");
     lose_and_regain_a_follower(cluster).await;
     cluster.command(&["cluster", "transfer-leader"]).await;
     let leader = cluster.leader().await;
@@ -170,11 +168,10 @@ async fn read(cluster: &Cluster, place: usize, name: &str) {
     let etag = file.header("etag").expect("an ETag").to_owned();
     let headers = [("if-none-match", etag.as_str())];
     let again = reader.try_send(Method::GET, &path, None, &headers).await;
-    assert_eq!(again.expect("an answer").status, 304);
-    assert_eq!(reader.get("/index/ab/se/absent").await.status, 404);
+    again.expect("an answer").expect_status(304);
+    reader.get("/index/ab/se/absent").await.expect_status(404);
     reader.download(name, "1.0.0").await.expect_ok("a download");
-    let page = reader.get(&format!("/crates/{name}")).await;
-    page.expect_ok("the page of a crate");
+    reader.get(&format!("/crates/{name}")).await.expect_ok("the page of a crate");
 }
 
 /// Keeps a follower down until the log is purged, so that it needs a snapshot to return.

@@ -103,8 +103,7 @@ async fn publish(client: &Client, format: &str, release: Release<'_>, needed: Op
 }
 
 async fn put(client: &Client, path: &str, content: Vec<u8>) {
-    let answer = client.send(Method::PUT, path, Some(content.into())).await;
-    assert!(answer.status < 300, "{path}: {}", answer.text());
+    client.send(Method::PUT, path, Some(content.into())).await.expect_success();
 }
 
 /// The requirement comes after more than the 16 KiB that facts contain.

@@ -148,7 +148,7 @@ impl Story {
             assert!(!page.contains("secret"), "{page}");
         }
         let hidden = "/packages/npm:@secret/plans?tab=storage";
-        assert_eq!(self.bob.get(hidden).await.status, 404);
+        self.bob.get(hidden).await.expect_status(404);
         assert_sent(&self.bob, hidden, &[("change", "keep"), ("release", "1.0.0")], 404).await;
     }
 
@@ -212,7 +212,7 @@ impl Story {
         let (digest, seen) = (small_index(10).digest(), u64::MAX.to_string());
         let remove = [("change", "remove"), ("digest", &digest), ("seen", &seen)];
         let refused = self.alice.submit(IMAGE_TAB, &remove).await;
-        assert_eq!(refused.status, 409);
+        refused.expect_status(409);
         assert!(refused.text().contains("<code>git-1</code> is kept"), "{}", refused.text());
         let stop = [("change", "stop-keeping"), ("release", &digest)];
         assert_sent(&self.alice, IMAGE_TAB, &stop, 303).await;

@@ -207,7 +207,7 @@ async fn a_team_has_an_hour_to_finish_each_time_it_fills_its_quota() {
 
     // The end of the hour does not interrupt a release.
     calendar.advance_and_share(Duration::minutes(6)).await;
-    assert_eq!(put_maven(&alice, "1.0.0/kit-1.0.0.txt").await.status, 201);
+    put_maven(&alice, "1.0.0/kit-1.0.0.txt").await.expect_status(201);
     calendar.advance_and_share(Duration::minutes(12)).await;
     new_uploads_fail(&calendar.cluster, &alice, &bob).await;
     calendar.advance_and_share(Duration::minutes(50)).await;
@@ -235,8 +235,8 @@ async fn only_repetitions_work(alice: &Client) {
     for package in PACKAGES.into_iter().filter(|it| !it.starts_with("image:")) {
         alice.must_publish(package, "1.0.0").await;
     }
-    assert_eq!(put_maven(alice, "1.0.0/kit-1.0.0.txt").await.status, 201);
-    assert_eq!(alice.image("web/api").push_manifest("latest", &small_image(1)).await.status, 201);
+    put_maven(alice, "1.0.0/kit-1.0.0.txt").await.expect_status(201);
+    alice.image("web/api").push_manifest("latest", &small_image(1)).await.expect_status(201);
 
     is_refused(&alice.publish(&Wheel::new("acme-kit", "1.0.0").tag("py38-none-any")).await);
     is_refused(&put_maven(alice, "1.0.0/kit-1.0.0.csv").await);

@@ -219,7 +219,7 @@ pub(super) async fn hidden_packages_reveal_nothing(calendar: &Calendar) {
     for (package, path) in files.into_iter().chain([manifest]) {
         calendar.cluster.command(&["limit", &package, "--to", "alice"]).await;
         let answer = bob.get(&path).await;
-        assert_eq!(answer.status, 404, "{path}");
+        answer.expect_status(404);
         assert!(!answer.text().contains("rule"), "{}", answer.text());
     }
 }
@@ -246,7 +246,7 @@ async fn withdrawals_are_back(calendar: &Calendar) {
     assert!(shown.contains("yanked, SEC-77"), "{shown}");
 
     let image = admin.image("shop/api");
-    assert_eq!(image.get("manifests/git-1").await.status, 403);
+    image.get("manifests/git-1").await.expect_status(403);
     assert_eq!(withdraw(&admin, "unblock", &[(IMAGE, "git-1")]).await, ["changed"]);
     image.assert_has("git-1", &small_index(10)).await;
     let signed = signature(&small_index(10));

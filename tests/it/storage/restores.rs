@@ -64,7 +64,7 @@ async fn a_restore_cancels_an_announced_deletion() {
     for format in FORMATS {
         restore(&alice, &sample_id(format, "kit"), &prerelease(format, 2)).await.expect_ok(format);
     }
-    assert_eq!(restore(&alice, LIBRARY, OLD).await.status, 403);
+    restore(&alice, LIBRARY, OLD).await.expect_status(403);
     restore(&alice, APP, OLD).await.expect_ok(APP);
 
     calendar.run_after(1).await;

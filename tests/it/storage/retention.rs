@@ -54,8 +54,7 @@ async fn rules_give_notice_and_spare_what_is_used_or_kept() {
     let keep = format!("/api/v1/package/keep?id={KIT}&version={}", nightly(1));
     for (client, status) in [(&scanner, 403), (&alice, 200)] {
         let reason = json!({"reason": "runs at a customer"}).to_string();
-        let answer = client.send(Method::PUT, &keep, Some(reason.into())).await;
-        assert_eq!(answer.status, status, "{}", answer.text());
+        client.send(Method::PUT, &keep, Some(reason.into())).await.expect_status(status);
     }
 
     // All are unused for long enough before there are rules.

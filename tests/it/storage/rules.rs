@@ -120,7 +120,7 @@ async fn mistakes_and_other_accounts_change_no_rule() {
         let tried = client.post(&format!("{PATH}/dry-run"), &body).await;
         assert_eq!(tried.status, status, "{body}");
     }
-    assert_eq!(alice.get(PATH).await.status, 403);
+    alice.get(PATH).await.expect_status(403);
     assert_has(&cluster.command(&["retention", "show"]).await, &[RULES]);
 }
 

@@ -70,8 +70,7 @@ async fn publish_everything(admin: &Client, formats: &[&str]) {
         }
         admin.must_publish("anvils", version).await;
         let archive = docs_archive(&[("anvils/news.html", version)]);
-        let stored = admin.store_docs(&format!("anvils/{version}"), archive).await;
-        stored.expect_ok("documentation");
+        admin.store_docs(&format!("anvils/{version}"), archive).await.expect_ok("documentation");
         admin.image("api").push(version, &small_index(seed)).await;
     }
 }
@@ -102,8 +101,7 @@ async fn usage_equals_the_store() {
     let left_pad = NpmPackage::new("left-pad", "1.0.0");
     let mirrored = [npm.add(&left_pad), crates.add(&Package::new("cogs", "1.0.0"))];
     calendar.cluster.use_version(&left_pad).await;
-    let cogs = admin.get(&mirrored_crate_path("cogs", "1.0.0")).await;
-    cogs.expect_ok("a mirrored crate");
+    admin.get(&mirrored_crate_path("cogs", "1.0.0")).await.expect_ok("a mirrored crate");
     let mirrored_bytes: u64 = mirrored.iter().map(|it| it.len() as u64).sum();
     let is_counted = async || usage(&admin, "").await.total.bytes == mirrored_bytes;
     wait_until("the mirrors count", is_counted).await;
@@ -119,9 +117,9 @@ async fn usage_equals_the_store() {
     let (image, copy) = (small_image(10), admin.image("copy"));
     for blob in &image.blobs {
         let digest = digest_of(blob);
-        assert_eq!(copy.mount(&digest, Some("api")).await.status, 201);
+        copy.mount(&digest, Some("api")).await.expect_status(201);
     }
-    assert_eq!(copy.push_manifest("1", &image).await.status, 201);
+    copy.push_manifest("1", &image).await.expect_status(201);
     let (with_copy, _) = equals_the_store(&calendar.cluster, "after a mount").await;
     assert_eq!(with_copy - all, image.manifest.len() as u64);
     let whole: usize = image.everything().iter().map(|it| it.len()).sum();
@@ -233,8 +231,7 @@ async fn packages_count_for_their_teams_and_only_for_those_who_may_read_them() {
     for (client, name) in [(&alice, "secret"), (&bob, "ballast")] {
         let owners = json!({"users": ["team:web"]}).to_string().into();
         let path = format!("/api/v1/crates/{name}/owners");
-        let added = client.send(Method::PUT, &path, Some(owners)).await;
-        added.expect_ok("a team as an owner");
+        client.send(Method::PUT, &path, Some(owners)).await.expect_ok("a team as an owner");
     }
     run("team remove web alice").await;
     run("team quota web 1MiB").await;

@@ -92,7 +92,7 @@ async fn pushes_displace_no_image_that_pods_run() {
     for tag in ["git-0", "git-3"] {
         image.head(&format!("manifests/{tag}")).await.expect_ok(tag);
     }
-    assert_eq!(image.push_manifest("git-4", &small_image(4)).await.status, 201);
+    image.push_manifest("git-4", &small_image(4)).await.expect_status(201);
     image.push("git-5", &small_image(5)).await;
     let cosign = [("user-agent", "cosign/v2.4.1")];
     image

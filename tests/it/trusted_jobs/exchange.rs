@@ -38,19 +38,17 @@ async fn the_exchange_fits_the_official_action() {
     let job = github_job("acme/anvils");
     let audience = registry.trim_start_matches("http://");
     let elsewhere = github.job_token(&job, "crates.io");
-    assert_eq!(exchange(&anonymous, &elsewhere).await.status, 401);
+    exchange(&anonymous, &elsewhere).await.expect_status(401);
     // The clocks of the issuer and the node can differ by a minute.
     let mut late = job.clone();
     late["exp"] = (OffsetDateTime::now_utc().unix_timestamp() - 20).into();
     // GitLab can add the paths of 200 groups, so its tokens are long.
     late["groups_direct"] = json!(vec!["acme/tools/".repeat(8); 200]);
     let late = admin.with_token(&github.job_token(&late, audience));
-    let teams = late.get("/api/v1/teams").await;
-    teams.expect_ok("a token that has just expired");
+    late.get("/api/v1/teams").await.expect_ok("a token that has just expired");
     // Other nodes may not know this form yet.
     let later_form = format!("ck_job_{}", github.job_token(&job, audience));
-    let refused = admin.with_token(&later_form).get("/api/v1/teams").await;
-    assert_eq!(refused.status, 401, "{}", refused.text());
+    admin.with_token(&later_form).get("/api/v1/teams").await.expect_status(401);
     let exchanged = exchange(&anonymous, &github.job_token(&job, audience)).await;
     let exchanged = exchanged.expect_ok("the exchange").json();
     let token = exchanged["token"].as_str().expect("a token");
@@ -64,11 +62,9 @@ async fn the_exchange_fits_the_official_action() {
     publish(&job, "1.1.0").await.expect_ok("a publish");
     // The action fails unless the status is 2xx, even if a step of the workflow has already revoked the token.
     for _ in 0..2 {
-        let revoked = revoke(&anonymous, token).await;
-        assert_eq!(revoked.status, 204, "{}", revoked.text());
+        revoke(&anonymous, token).await.expect_status(204);
     }
-    let refused = publish(&job, "1.2.0").await;
-    assert_eq!(refused.status, 401, "{}", refused.text());
+    publish(&job, "1.2.0").await.expect_status(401);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -109,8 +105,7 @@ pub(crate) async fn reading_jobs_add_no_event(cluster: &Cluster, github: &Identi
     assert_eq!(admin.sequence().await, before, "an exchange is an event");
     assert_reads(cluster, &publishing, 200).await;
     assert_reads(cluster, &reading, 200).await;
-    let again = exchange(&anonymous, &reading).await;
-    assert_eq!(again.status, 401, "{}", again.text());
+    exchange(&anonymous, &reading).await.expect_status(401);
     // It still works when the identity token has expired, but not much longer than an hour.
     let prefix = publishing.strip_suffix(&first).expect("it contains the identity token");
     assert_reads(cluster, &identity(3000), 401).await;
@@ -120,16 +115,13 @@ pub(crate) async fn reading_jobs_add_no_event(cluster: &Cluster, github: &Identi
     assert_eq!(admin.sequence().await, before);
 
     let job = cluster.admin_at(1).with_token(&publishing);
-    let published = job.publish(&package("1.1.0")).await;
-    published.expect_ok("a version");
+    job.publish(&package("1.1.0")).await.expect_ok("a version");
     for token in [&publishing, &reading] {
-        let revoked = revoke(&cluster.admin_at(2).with_token(NO_TOKEN), token).await;
-        assert_eq!(revoked.status, 204, "{}", revoked.text());
+        revoke(&cluster.admin_at(2).with_token(NO_TOKEN), token).await.expect_status(204);
         assert_reads(cluster, token, 401).await;
     }
-    let refused = job.publish(&package("1.2.0")).await;
-    assert_eq!(refused.status, 401, "{}", refused.text());
-    assert_eq!(exchange(&anonymous, &first).await.status, 401);
+    job.publish(&package("1.2.0")).await.expect_status(401);
+    exchange(&anonymous, &first).await.expect_status(401);
 
     assert_reads(cluster, &later, 200).await;
     administrators_stop_jobs(cluster, github, &later).await;
@@ -149,7 +141,7 @@ async fn the_next_owner_of_a_name_cannot_read() {
     exchanged(&anonymous, &github.job_token(&job, &cluster.public_url)).await;
     job["repository_owner_id"] = "66".into();
     let refused = exchange(&anonymous, &github.job_token(&job, &cluster.public_url)).await;
-    assert_eq!(refused.status, 401, "{}", refused.text());
+    refused.expect_status(401);
     assert!(refused.text().contains("same name"), "{}", refused.text());
 }
 
@@ -165,14 +157,12 @@ async fn an_expired_token_of_gitlab_never_works_again() {
     let mut job = gitlab_job(&gitlab, "acme/anvils");
     let running = gitlab.job_token(&job, &cluster.public_url);
     let token = exchanged(&admin.with_token(NO_TOKEN), &running).await;
-    let teams = admin.with_token(&token).get("/api/v1/teams").await;
-    teams.expect_ok("an exchanged token");
+    admin.with_token(&token).get("/api/v1/teams").await.expect_ok("an exchanged token");
     let now_s = OffsetDateTime::now_utc().unix_timestamp();
     job["iat"] = (now_s - 1200).into();
     job["exp"] = (now_s - 600).into();
     let expired = format!("ck_job_{}", gitlab.job_token(&job, &cluster.public_url));
-    let refused = admin.with_token(&expired).get("/api/v1/teams").await;
-    assert_eq!(refused.status, 401, "{}", refused.text());
+    admin.with_token(&expired).get("/api/v1/teams").await.expect_status(401);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -194,10 +184,8 @@ async fn a_revoked_token_works_with_no_other_signature() {
     let [first, second] = [(); 2].map(|()| github.job_token(&job, &cluster.public_url));
     assert_ne!(first, second);
     let anonymous = admin.with_token(NO_TOKEN);
-    let revoked = revoke(&anonymous, &exchanged(&anonymous, &first).await).await;
-    assert_eq!(revoked.status, 204, "{}", revoked.text());
-    let refused = exchange(&anonymous, &second).await;
-    assert_eq!(refused.status, 401, "{}", refused.text());
+    revoke(&anonymous, &exchanged(&anonymous, &first).await).await.expect_status(204);
+    exchange(&anonymous, &second).await.expect_status(401);
 }
 
 /// The official action revokes the token at the end of each job. If the pipeline can only read, the token works until it expires.
@@ -207,8 +195,7 @@ async fn builds_can_revoke_their_token(cluster: &Cluster, github: &IdentityProvi
     let token = exchanged(&anonymous, &identity).await;
     for _ in 0..2 {
         assert_reads(cluster, &token, 200).await;
-        let revoked = revoke(&anonymous, &token).await;
-        assert_eq!(revoked.status, 204, "{}", revoked.text());
+        revoke(&anonymous, &token).await.expect_status(204);
     }
 }
 
@@ -217,8 +204,7 @@ async fn administrators_stop_jobs(cluster: &Cluster, github: &IdentityProvider, 
     const LOGIN: &str = "github.acme.anvils";
     let admin = cluster.admin();
     let sessions = format!("/api/v1/accounts/{LOGIN}/sessions");
-    let ended = admin.delete(&sessions).await;
-    ended.expect_ok("the end of all jobs");
+    admin.delete(&sessions).await.expect_ok("the end of all jobs");
     assert_reads(cluster, running, 401).await;
     let next = identity(github, cluster, "acme/anvils", -1);
     let next = exchanged(&admin.with_token(NO_TOKEN), &next).await;
@@ -229,8 +215,7 @@ async fn administrators_stop_jobs(cluster: &Cluster, github: &IdentityProvider, 
     let trust = trusts.find(|trust| trust["login"] == LOGIN);
     let trust = trust.and_then(|trust| trust["id"].as_str());
     let trust = trust.expect("the pipeline has an ID");
-    let removed = admin.delete(&format!("/api/v1/trusts/{trust}")).await;
-    removed.expect_ok("the removal of the pipeline");
+    admin.delete(&format!("/api/v1/trusts/{trust}")).await.expect_ok("the removal of the pipeline");
     assert_reads(cluster, &next, 401).await;
 }
 

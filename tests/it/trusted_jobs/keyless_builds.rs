@@ -16,8 +16,7 @@ async fn keyless_builds_write_no_events() {
     let admin = cluster.admin();
     let names: Vec<String> = (0..CRATES).map(|number| format!("part-{number}")).collect();
     for name in &names {
-        let part = admin.publish(&Package::new(name, "1.0.0")).await;
-        part.expect_ok(name);
+        admin.publish(&Package::new(name, "1.0.0")).await.expect_ok(name);
     }
     let builds = json!({"login": "builds", "issuer": "gitlab", "scopes": ["read"],
         "claims": {"namespace_path": "acme"}});
@@ -37,7 +36,6 @@ async fn keyless_builds_write_no_events() {
     assert_eq!(admin.sequence().await, before);
     // The node verifies the token once, so it needs the keys once.
     assert_eq!(gitlab.requests("/keys"), 1);
-    let refused = job.publish(&Package::new("part-0", "1.1.0")).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    job.publish(&Package::new("part-0", "1.1.0")).await.expect_status(403);
     figure("index reads with one identity token", READS);
 }

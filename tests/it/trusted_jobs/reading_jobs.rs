@@ -13,8 +13,7 @@ async fn a_job_that_may_only_read_changes_nothing() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     let alice = admin.publisher("alice").await;
-    let published = alice.publish(&Package::new("alices", "1.0.0")).await;
-    published.expect_ok("her crate");
+    alice.publish(&Package::new("alices", "1.0.0")).await.expect_ok("her crate");
     let tests = json!({"login": "alice", "issuer": "gitlab", "scopes": ["read"], "crates": ["alices"],
         "claims": {"project_path": "acme/alices"}});
     alice.trust(tests).await;
@@ -52,8 +51,7 @@ async fn a_pipeline_can_read_only_its_packages() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     for name in ["anvils", "secrets"] {
-        let published = admin.publish(&Package::new(name, "1.0.0")).await;
-        published.expect_ok(name);
+        admin.publish(&Package::new(name, "1.0.0")).await.expect_ok(name);
     }
     let pipeline = |scope: &str| {
         json!({"login": "builds", "issuer": "gitlab", "scopes": [scope], "crates": ["anvils"],
@@ -71,12 +69,11 @@ async fn a_pipeline_can_read_only_its_packages() {
     // The jobs would keep the scope `read`.
     let limited = pipeline("read-matching");
     let refused = admin.post("/api/v1/trusts", &limited).await;
-    assert_eq!(refused.status, 409, "{}", refused.text());
+    refused.expect_status(409);
     assert!(refused.detail().contains(&id), "{}", refused.text());
-    let removed = admin.delete(&format!("/api/v1/trusts/{id}")).await;
-    removed.expect_ok("the removal of the pipeline");
+    admin.delete(&format!("/api/v1/trusts/{id}")).await.expect_ok("the removal of the pipeline");
     admin.trust(limited).await;
     assert_eq!(statuses().await, (200, 404));
     // They can be names of other packages.
-    assert_eq!(job.get("/api/v1/namespaces").await.status, 403);
+    job.get("/api/v1/namespaces").await.expect_status(403);
 }

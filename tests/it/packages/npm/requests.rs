@@ -74,7 +74,7 @@ async fn clients_find_tarballs_where_they_have_asked(cluster: &Cluster, alice: &
             answer.expect("an answer")
         };
         let document = ask(UI).await;
-        assert_eq!(document.status, 200, "{}", document.text());
+        document.expect_status(200);
         let tarball = &document.json()["versions"]["1.0.0"]["dist"]["tarball"];
         assert_eq!(*tarball, format!("{url}/npm/@acme/ui/-/ui-1.0.0.tgz"));
         let config = ask("/index/config.json").await.json();
@@ -85,8 +85,7 @@ async fn clients_find_tarballs_where_they_have_asked(cluster: &Cluster, alice: &
 
 async fn a_repeated_publish_sets_no_tag_silently(alice: &Client) {
     let mut publish = NpmPackage::new("@acme/ui", "1.0.0").request();
-    let repeated = alice.put_json(UI, &publish).await;
-    repeated.expect_ok("the tag of a newer version");
+    alice.put_json(UI, &publish).await.expect_ok("the tag of a newer version");
     publish["dist-tags"] = json!({"stable": "1.0.0"});
     let refused = alice.put_json(UI, &publish).await;
     assert_refused(&refused, 409, "npm dist-tag add @acme/ui@1.0.0 stable");
@@ -122,8 +121,7 @@ async fn the_search_shows_what_clients_install(alice: &Client) {
     for (version, tag) in [("1.0.0", "latest"), ("2.0.0-rc.1", "next")] {
         let mut publish = NpmPackage::new("@acme/charts", version).request();
         publish["dist-tags"] = json!({tag: version});
-        let published = alice.put_json("/npm/@acme%2fcharts", &publish).await;
-        published.expect_ok(version);
+        alice.put_json("/npm/@acme%2fcharts", &publish).await.expect_ok(version);
     }
     let found = alice.get("/npm/-/v1/search?text=charts").await;
     let results = found.expect_ok("a search").json();
@@ -196,8 +194,7 @@ async fn names_without_a_scope_need_a_claim(cluster: &Cluster) {
 async fn packages_without_versions_are_explained(alice: &Client) {
     let document = alice.get(&format!("{UI}?write=true")).await.json();
     let revision = document["_rev"].as_str().expect("a revision");
-    let yanked = alice.delete(&format!("{UI}/-rev/{revision}")).await;
-    yanked.expect_ok("a yank of all versions");
+    alice.delete(&format!("{UI}/-rev/{revision}")).await.expect_ok("a yank of all versions");
     let missing = alice.get("/npm/@acme/ui/latest").await;
     let text = "the npm package `@acme/ui` has no version that you can install";
     assert_refused(&missing, 404, text);

@@ -18,9 +18,9 @@ async fn uploads_of_python_packages_are_validated() {
     let file = kit.bytes();
     let other_name = upload_form(&[("name", "kit")], &kit.file_name(), &file);
     let refused = alice.publish_python_form(other_name).await;
-    assert_eq!(refused.status, 400, "{}", refused.text());
+    refused.expect_status(400);
     let anonymous = alice.with_token(NO_TOKEN).publish(&kit).await;
-    assert_eq!(anonymous.status, 401, "{}", anonymous.text());
+    anonymous.expect_status(401);
     assert_eq!(anonymous.header("www-authenticate"), Some("Basic realm=\"cratekeeper\""));
     let no_variable = [("authorization", "Basic YWxpY2U6")];
     let sent = alice.with_token(NO_TOKEN);
@@ -30,8 +30,7 @@ async fn uploads_of_python_packages_are_validated() {
     assert!(text.starts_with("the password is empty"), "{text}");
     assert_eq!(refused.status, 401, "{text}");
     let crates_only = cluster.admin().publisher("bob").await;
-    let refused = crates_only.publish(&Wheel::new("bobs", "1.0")).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
+    crates_only.publish(&Wheel::new("bobs", "1.0")).await.expect_status(403);
 
     let page = get(&alice, "/pypi/simple/acme.kit/", JSON).await;
     let file = &page["files"][0];
@@ -173,15 +172,13 @@ async fn jobs_exchange_their_identity_token_as_on_the_public_index() {
         let job = admin.with_token(token);
         job.publish(&kit(version)).await.expect_ok("a version");
         for _ in 0..2 {
-            let burned = anonymous.post("/_/oidc/burn-token", &json!({"token": token})).await;
-            assert_eq!(burned.status, 202, "{}", burned.text());
+            anonymous.post("/_/oidc/burn-token", &json!({"token": token})).await.expect_status(202);
         }
-        let refused = job.publish(&kit("2.0")).await;
-        assert_eq!(refused.status, 401, "{}", refused.text());
+        job.publish(&kit("2.0")).await.expect_status(401);
     }
     let refused =
         anonymous.post("/_/oidc/mint-token", &json!({"token": identity("other/kit")})).await;
-    assert_eq!(refused.status, 401);
+    refused.expect_status(401);
     // The action prints these fields.
     let error = &refused.json()["errors"][0];
     assert_eq!(error["code"], "401");

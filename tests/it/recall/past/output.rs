@@ -109,7 +109,7 @@ async fn mistakes_are_explained(company: &Company) {
     let without = admin.post(REPLAY, &none).await.json();
     assert_eq!(without, json!({"refused": [], "total": 0}));
     let job = company.job("gitlab:shop/web");
-    assert_eq!(job.post(&path, &none).await.status, 403);
+    job.post(&path, &none).await.expect_status(403);
     let rule = |number| json!({"name": format!("rule {number}"), "hide": {"younger_than": "1d"}});
     let many = admin.post(&path, &json!({"rule": Vec::from_iter((0..26).map(rule))})).await;
     assert!(many.status == 400 && many.detail().contains("maximum 25"), "{}", many.text());

@@ -141,7 +141,7 @@ pub(super) async fn publish(client: &Client, format: &str, name: &str, minor: us
             return repository.push(&version, &image(name, minor)).await;
         }
     };
-    assert!(answer.status < 300, "{format}: {}", answer.text());
+    answer.expect_success();
 }
 
 /// Returns the ID and the version of what [`publish`] has published.
