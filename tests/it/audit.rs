@@ -18,12 +18,11 @@ pub(crate) mod verdicts;
 mod worker;
 
 use std::fs;
-use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{
-    Client, Cluster, ImageContent, NpmPackage, OsvDatabase, OsvReport, Outcome, Setup, Tar,
-    cratekeeper, cyclonedx, digest_of, gzip, wait_for, wait_until,
+    Cli, Client, Cluster, ImageContent, NpmPackage, OsvDatabase, OsvReport, Outcome, Setup, Tar,
+    cyclonedx, digest_of, gzip, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -128,16 +127,11 @@ impl Registry {
     /// Returns the CLI for one node, in the test's directory.
     pub(crate) fn command(&self, node: usize, token: &str, arguments: &[&str]) -> Command {
         let directory = self.cluster.scratch.path();
-        let mut command = Command::new(cratekeeper());
-        command
-            .args(arguments)
+        Cli::new(arguments)
             .env("HOME", directory)
-            .env("CRATEKEEPER_SERVER", self.cluster.nodes[node].url())
-            .env("CRATEKEEPER_TOKEN", token)
+            .login(&self.cluster.nodes[node].url(), token)
             .current_dir(directory)
-            .stdin(Stdio::null())
-            .kill_on_drop(true);
-        command
+            .into_command()
     }
 
     /// Runs the CLI as an administrator, against the last node.

@@ -8,33 +8,21 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use cratekeeper_tests::{
-    Client, Cluster, Node, Outcome, Package, S3Server, Scratch, Setup, Workload,
-    assert_nothing_lost, cratekeeper, digest_of, figure, path_text, serving_images, small_image,
-    wait_for, wait_until,
+    Cli, Client, Cluster, Node, Package, S3Server, Scratch, Setup, Workload, assert_nothing_lost,
+    cratekeeper, digest_of, figure, path_text, serving_images, small_image, wait_for, wait_until,
 };
 use serde_json::Value;
 
-/// Runs `cratekeeper` as an administrator.
-pub(crate) async fn run(cluster: &Cluster, arguments: &[&str]) -> Outcome {
-    run_release(&cratekeeper(), cluster, arguments).await
-}
-
-/// Like [`run`], with the program of another release.
-pub(crate) async fn run_release(release: &Path, cluster: &Cluster, arguments: &[&str]) -> Outcome {
-    let mut command = cluster.against_this(tokio::process::Command::new(release), arguments);
-    command.output().await.expect("the binary starts").into()
-}
-
 async fn json(cluster: &Cluster, arguments: &[&str]) -> Value {
     let arguments = [arguments, &["--output", "json"]].concat();
-    let outcome = run(cluster, &arguments).await;
+    let outcome = cluster.cli(&arguments).run().await;
     assert!(outcome.success, "{arguments:?}: {}", outcome.stderr);
     serde_json::from_str(&outcome.stdout).expect("JSON")
 }
 
 /// Runs a command that must fail, and returns its error output.
 async fn refused(cluster: &Cluster, arguments: &[&str]) -> String {
-    let outcome = run(cluster, arguments).await;
+    let outcome = cluster.cli(arguments).run().await;
     assert!(!outcome.success, "{arguments:?}: {}", outcome.stdout);
     outcome.stderr
 }
@@ -69,8 +57,7 @@ async fn a_cluster_that_lost_every_volume_can_be_restored() {
     let added = sequence - first["sequence"].as_u64().expect("a sequence");
     assert_eq!(second["events"], added, "the second one brings what is new");
     assert_eq!(second["tarballs"]["missing"].as_array().map(Vec::len), Some(0));
-    let verified = run(&cluster, &["backup", "verify", path_text(&place)]).await;
-    assert!(verified.success, "{}", verified.stderr);
+    cluster.cli("backup verify").arg(&place).ok().await;
 
     // A copy of a volume from before the loss. The restored cluster must reject it later.
     let aside = cluster.scratch.path().join("aside");
@@ -241,7 +228,7 @@ async fn a_scheduled_backup_brings_packages_from_a_disk_to_a_bucket() {
     let place = ["s3://crates/backups/mine", "--config", path_text(&config)];
     let show = [&["backup", "show"], &place[..]].concat();
     wait_until("the packages are there", async || {
-        let shown = run(&cluster, &[&show[..], &["--output", "json"]].concat()).await;
+        let shown = cluster.cli(&[&show[..], &["--output", "json"]].concat()).run().await;
         let manifest = serde_json::from_str::<Value>(&shown.stdout);
         // At first, there is no backup.
         manifest.is_ok_and(|it| it["packages_until"].as_u64() >= Some(sequence))
@@ -272,37 +259,32 @@ pub(crate) async fn is_restored_only_by_newer_releases(older: &Path) {
     publish(&admin, "anvils", 2).await;
     let place = cluster.scratch.path().join("backup");
     let create = ["backup", "create", "--to", path_text(&place)];
-    let created = run_release(older, &cluster, &create).await;
-    assert!(created.success, "{}", created.stderr);
+    cluster.cli_of(older, &create).ok().await;
 
     lose_everything(&mut cluster);
     let config = cluster.nodes[0].config().to_owned();
     let restore = ["restore", "--from", path_text(&place), "--config", path_text(&config)];
     let restore = [&restore[..], &["--take-over-store"]].concat();
-    let restored = run(&cluster, &restore).await;
-    assert!(restored.success, "{}", restored.stderr);
+    cluster.cli(&restore).ok().await;
     cluster.nodes[0].use_binary(None);
     cluster.nodes[0].start_and_wait().await;
     let tarball = admin.download("anvils", "1.1.0").await;
     tarball.expect_ok("the store still has it");
 
     let continued = [&create[..], &["--take-over-place"]].concat();
-    let continued = run(&cluster, &continued).await;
-    assert!(continued.success, "{}", continued.stderr);
+    cluster.cli(&continued).ok().await;
     let verify = ["backup", "verify", path_text(&place)];
-    let verified = run(&cluster, &verify).await;
-    assert!(verified.success, "{}", verified.stderr);
+    cluster.cli(&verify).ok().await;
     for command in [&verify[..], &restore[..]] {
-        let refused = run_release(older, &cluster, command).await;
+        let refused = cluster.cli_of(older, command).run().await;
         assert!(!refused.success, "{}", refused.stdout);
         let advice = "use a newer release";
         assert!(refused.stderr.contains(advice), "{}", refused.stderr);
     }
     // The way back after a downgrade.
     let history_only = [&create[..], &["--without-packages"]].concat();
-    cluster.command(&history_only).await;
-    let shown = run_release(older, &cluster, &["backup", "show", path_text(&place)]).await;
-    assert!(shown.success, "{}", shown.stderr);
+    cluster.cli(&history_only).ok().await;
+    cluster.cli_of(older, "backup show").arg(&place).ok().await;
 }
 
 /// Publishes versions of a crate and waits for each.
@@ -320,7 +302,7 @@ async fn backed_up(cluster: &Cluster) -> (u64, Value) {
     let show = [&show[..], &["--output", "json"]].concat();
     let (sequence, _) = cluster.wait_converged().await;
     wait_for("a complete backup", async || {
-        let shown = run(cluster, &show).await;
+        let shown = cluster.cli(&show).run().await;
         let manifest: Value = serde_json::from_str(&shown.stdout).ok()?;
         let there = manifest["last_sequence"].as_u64()?;
         (there >= sequence).then(|| (there, manifest["chain"].clone()))
@@ -457,11 +439,11 @@ async fn missing_tarball_is_reported(cluster: &Cluster, place: &Path) {
     let file = cluster.stored_tarball(&checksum).expect("it was stored");
     std::fs::remove_file(file).expect("removes");
     let create = ["backup", "create", "--to", path_text(place)];
-    let outcome = run(cluster, &create).await;
+    let outcome = cluster.cli(&create).run().await;
     assert!(!outcome.success);
     assert!(outcome.stdout.contains("missing: gone 1.0.0"), "{}", outcome.stdout);
     assert!(outcome.stderr.contains("the events are complete"), "{}", outcome.stderr);
-    let again = run(cluster, &[&create[..], &["--output", "json"]].concat()).await;
+    let again = cluster.cli(&[&create[..], &["--output", "json"]].concat()).run().await;
     assert!(!again.success, "the backup still lacks it");
     let result: Value = serde_json::from_str(&again.stdout).expect("JSON");
     assert_eq!(result["packages"]["missing"][0]["name"], "gone");
@@ -487,11 +469,8 @@ async fn a_restore_stops_at_the_given_event_and_survives_a_crash() {
 
     // A node that was killed during a restore does not serve. The same command starts the restore again.
     let directory = cluster.nodes[0].directory.clone();
-    let mut child = tokio::process::Command::new(cratekeeper())
-        .args(restore)
-        .kill_on_drop(true)
-        .spawn()
-        .expect("the binary starts");
+    let mut child =
+        Cli::of(cratekeeper()).args(restore).into_command().spawn().expect("the binary starts");
     let restoring = directory.join("RESTORING");
     wait_until("the restore begins", async || restoring.exists()).await;
     child.kill().await.expect("it can be killed");

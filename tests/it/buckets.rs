@@ -127,7 +127,7 @@ async fn the_status_names_a_missing_operation_and_crates_still_work() {
 
     let is_degraded = async || admin.cluster().await["health"] == "degraded";
     wait_until_within("the node notices it", BEFORE_FALLBACK, is_degraded).await;
-    let status = cluster.command(&["cluster", "status"]).await;
+    let status = cluster.cli("cluster status").ok().await;
     assert!(status.contains("cannot replace a record (PutObject with If-Match)"), "{status}");
 
     admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a publish");

@@ -8,7 +8,7 @@ mod replays;
 pub(crate) mod restores;
 mod two_sources;
 
-use cratekeeper_tests::{Cluster, NpmUpstream, Outcome, Setup, serving_npm};
+use cratekeeper_tests::{Cluster, NpmUpstream, Setup, serving_npm};
 use serde_json::Value;
 use toml::Table;
 
@@ -35,24 +35,22 @@ pub(crate) async fn export(open: &Cluster, name: &str, after: u64) -> Bundle {
     let path = open.scratch.path().join(name).display().to_string();
     let options = ["--after", &after.to_string(), "--to", &path];
     let command = [&["upstream", "export", "--output", "json"][..], &options].concat();
-    let answer: Value = serde_json::from_str(&open.command(&command).await).expect("JSON");
+    let answer: Value = serde_json::from_str(&open.cli(&command).ok().await).expect("JSON");
     let number = |field: &str| answer[field].as_u64().expect("a number");
     Bundle { until: number("until"), files: number("public_files"), path }
 }
 
 /// Returns everything that the command has printed.
 pub(crate) async fn import(closed: &Cluster, bundle: &Bundle, options: &[&str]) -> String {
-    let mut command = closed.tool(&["upstream", "import", &bundle.path]);
-    let output = command.args(options).output().await;
-    let outcome = Outcome::from(output.expect("the binary starts"));
-    assert!(outcome.success, "{}: {}", bundle.path, outcome.stderr);
+    let outcome =
+        closed.faulty_cli("upstream import").arg(&bundle.path).args(options).succeeds().await;
     closed.wait_converged().await;
     outcome.stdout + &outcome.stderr
 }
 
 async fn assert_refused(closed: &Cluster, path: &str, reason: &str) {
     let before = closed.admin().sequence().await;
-    let refused = closed.refused_command(&["upstream", "import", path]).await;
+    let refused = closed.cli("upstream import").arg(path).fails().await;
     assert!(refused.contains(reason), "{refused}");
     let after = closed.admin().sequence().await;
     assert_eq!(after, before, "a refused import has changed something");

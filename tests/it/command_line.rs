@@ -249,12 +249,12 @@ async fn a_command_without_its_output_has_failed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_empty_policy_file_removes_no_rules() {
     let cluster = Setup::nodes(1).start().await;
-    let before = cluster.command(&["policy", "show"]).await;
+    let before = cluster.cli("policy show").ok().await;
     let file = cluster.scratch.path().join("policy.toml");
     fs::write(&file, "").expect("the test's directory is writable");
     let apply = ["policy", "apply", &file.display().to_string()];
-    let refused = cluster.refused_command(&apply).await;
+    let refused = cluster.cli(&apply).fails().await;
     assert!(refused.contains("write `rule = []`"), "{refused}");
-    let after = cluster.command(&["policy", "show"]).await;
+    let after = cluster.cli("policy show").ok().await;
     assert_eq!(after, before);
 }

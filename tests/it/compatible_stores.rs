@@ -5,9 +5,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use cratekeeper_tests::lab::{FaultyStore, StoreFault};
-use cratekeeper_tests::{
-    Cluster, Outcome, Package, S3Server, Scratch, Setup, Store, cratekeeper, wait_until,
-};
+use cratekeeper_tests::{Cluster, Package, S3Server, Scratch, Setup, Store, wait_until};
 
 /// An S3 server that nodes reach through a proxy with a fault.
 struct Compatible {
@@ -38,18 +36,12 @@ impl Compatible {
 
 /// Creates a backup on the same server. `calculation` is the value of the S3 client's own variable for checksums.
 async fn back_up(cluster: &Cluster, calculation: &str) {
-    let output = tokio::process::Command::new(cratekeeper())
-        .args(["backup", "create", "--to", "s3://crates/backups"])
-        .args(["--server", &cluster.public_url, "--config"])
+    cluster
+        .cli("backup create --to s3://crates/backups --config")
         .arg(cluster.nodes[0].config())
-        .arg("--token-file")
-        .arg(cluster.scratch.path().join("admin-token"))
         .env("AWS_REQUEST_CHECKSUM_CALCULATION", calculation)
-        .kill_on_drop(true)
-        .output()
+        .ok()
         .await;
-    let outcome: Outcome = output.expect("the binary starts").into();
-    assert!(outcome.success, "{}", outcome.stderr);
 }
 
 async fn publish_and_download(cluster: &Cluster, name: &str) {

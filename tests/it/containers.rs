@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_tests::chart::{Helm, NAMESPACE};
 use cratekeeper_tests::{
-    Backend, Balancer, Cargo, Client, Containers, IMAGE, Manifests, Pods, S3Server, Scratch,
-    cratekeeper, figure, wait_for, wait_until,
+    Backend, Balancer, Cargo, Cli, Client, Containers, IMAGE, Manifests, Pods, S3Server, Scratch,
+    figure, wait_for, wait_until,
 };
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::Value;
@@ -162,12 +162,11 @@ impl Installation<'_> {
     async fn command(&self, arguments: &[&str]) {
         let file = self.containers.place("token").join("admin-token");
         fs::write(&file, &self.token).expect("the build directory is writable");
-        let mut command = tokio::process::Command::new(cratekeeper());
-        command.args(arguments).args(["--server", &self.balancer.url()]);
-        let output = command.arg("--token-file").arg(file).output().await;
-        let output = output.expect("the binary starts");
-        let errors = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{arguments:?}: {errors}");
+        Cli::new(arguments)
+            .args(["--server", &self.balancer.url(), "--token-file"])
+            .arg(file)
+            .ok()
+            .await;
     }
 
     fn client(&self, ordinal: u32) -> Client {

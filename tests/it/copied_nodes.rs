@@ -106,7 +106,7 @@ async fn an_outdated_copy_of_the_store_is_reported(cluster: &mut Cluster) {
     }
     cluster.wait_voters(NODES).await;
     wait_until_within("a report", BEFORE_FALLBACK, async || {
-        let status = cluster.command(&["cluster", "status"]).await;
+        let status = cluster.cli("cluster status").ok().await;
         status.contains("late 1.2.0") && status.contains("replaced by an older copy")
     })
     .await;
@@ -193,7 +193,7 @@ async fn a_missing_tarball_never_hides_later_ones() {
     }
     cluster.nodes[0].start_and_wait().await;
     wait_until_within("a report", BEFORE_FALLBACK, async || {
-        let status = cluster.command(&["cluster", "status"]).await;
+        let status = cluster.cli("cluster status").ok().await;
         status.contains("lost 1.0.0") && status.contains("lost 1.1.0")
     })
     .await;

@@ -69,10 +69,7 @@ async fn documentation_links_between_private_crates() {
 
 /// Runs `cratekeeper docs` with this user's cargo.
 async fn docs(cluster: &Cluster, cargo: &Cargo, folder: &Path, arguments: &[&str]) -> Outcome {
-    let mut command = cluster.tool(&["docs"]);
-    command.args(arguments).current_dir(folder);
-    cargo.isolate(&mut command);
-    command.output().await.expect("the binary starts").into()
+    cluster.faulty_cli("docs").args(arguments).current_dir(folder).with_cargo(cargo).run().await
 }
 
 async fn publish(cargo: &Cargo, package: &Path) {

@@ -5,12 +5,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Cluster, Outcome, Package, Scratch, Setup, cratekeeper, path_text, wait_for,
+    BEFORE_FALLBACK, Cli, Cluster, Outcome, Package, Scratch, Setup, path_text, wait_for,
     wait_for_within, wait_until, wait_until_within,
 };
 use serde_json::Value;
 
-use crate::backups::run;
 use crate::operator_mistakes::refuses;
 
 const FAILURES: &str = "cratekeeper_backup_failures_total";
@@ -35,7 +34,7 @@ async fn restored(other: &Cluster, place: &Path) -> Cluster {
 
 async fn back_up(cluster: &Cluster, place: &Path, more: &[&str]) -> Outcome {
     let create = ["backup", "create", "--to", path_text(place)];
-    run(cluster, &[&create, more].concat()).await
+    cluster.cli(&[&create, more].concat()).run().await
 }
 
 /// Returns the ID of the history that the backup belongs to.
@@ -160,13 +159,7 @@ async fn a_drill_never_takes_the_tarball_store_of_the_live_cluster() {
 
     // An operator insists. The living cluster continues, and says what has happened.
     let config = drill.nodes[0].config();
-    let restored = tokio::process::Command::new(cratekeeper())
-        .args(["restore", "--from", path_text(&place), "--take-over-store"])
-        .args(["--config", path_text(config)])
-        .output()
-        .await;
-    let restored: Outcome = restored.expect("the binary starts").into();
-    assert!(restored.success, "{}", restored.stderr);
+    Cli::new("restore --take-over-store --from").arg(&place).arg("--config").arg(config).ok().await;
     let reported = wait_for_within("a report", BEFORE_FALLBACK, async || {
         store_problem(&living).await.as_str().map(str::to_owned)
     })

@@ -55,7 +55,7 @@ async fn membership_changes_survive_killed_nodes() {
             ground.cluster.nodes[victim].kill();
             coverage.injected(kinds[2]);
             workload.progress(10).await;
-            ground.cluster.command(&["cluster", "remove", &id]).await;
+            ground.cluster.cli("cluster remove").arg(&id).ok().await;
             ground.cluster.nodes[place].ended(Duration::from_secs(30)).await;
             ground.cluster.nodes[place].wipe();
             workload.progress(10).await;
@@ -85,7 +85,7 @@ async fn a_node_being_removed_never_serves_stale_data() {
         let looking = versions.iter_mut().enumerate();
         let looking =
             looking.map(|(n, versions)| publish_and_look(&publisher, &leaving, n, versions));
-        tokio::join!(cluster.command(&removal), join_all(looking));
+        tokio::join!(cluster.cli(&removal).ok(), join_all(looking));
         cluster.nodes[3].ended(Duration::from_secs(30)).await;
         cluster.nodes[3].wipe();
     }

@@ -64,10 +64,7 @@ pub(crate) fn yank(upstream: &Upstream, name: &str, version: &str, yanked: bool)
 
 /// Runs `cratekeeper import` with the same faults as the nodes.
 pub(crate) async fn import(cluster: &Cluster, arguments: &[&str]) -> Outcome {
-    let mut command = cluster.tool(&["import"]);
-    command.args(arguments);
-    let output = command.output().await.expect("the binary starts");
-    output.into()
+    cluster.faulty_cli("import").args(arguments).run().await
 }
 
 /// Runs an import that must copy everything, and returns its first line.
@@ -87,7 +84,7 @@ async fn an_import_is_complete_and_repeatable() {
     yank(&upstream, "anvils", "1.0.0", true);
     upstream.own("anvils", &["Alice", "bob"]);
     cluster.admin().publisher("alice").await;
-    cluster.command(&["team", "create", "platform"]).await;
+    cluster.cli("team create platform").ok().await;
     for number in 0..MANY {
         add(&upstream, &format!("tool-{number}"), "1.0.0", &[]);
     }
@@ -97,7 +94,8 @@ async fn an_import_is_complete_and_repeatable() {
     upstream.reply("/crates/tool-99/", Reply::body("").after(&never));
     let index = upstream.index();
     let arguments = [&*index, "--owner", "team:platform"];
-    let mut killed = cluster.tool(&["import"]).args(arguments).spawn().expect("starts");
+    let mut killed =
+        cluster.faulty_cli("import").args(arguments).into_command().spawn().expect("starts");
     // Anvils have to wait for zinc, and so for this tool.
     let first = 1 + MANY;
     wait_until("all other tarballs", async || upstream.tarball_requests() >= first).await;
@@ -111,7 +109,7 @@ async fn an_import_is_complete_and_repeatable() {
         "owners   bob has no account here; team:platform owns their 1 crate\n",
     ]);
     assert!(upstream.tarball_requests() < 2 * first, "the second run started from the beginning");
-    let owners = cluster.command(&["owner", "list", "anvils"]).await;
+    let owners = cluster.cli("owner list anvils").ok().await;
     let logins: Vec<&str> =
         owners.lines().skip(1).filter_map(|line| line.split(' ').next()).collect();
     assert_eq!(logins, ["alice", "team:platform"]);
@@ -223,7 +221,7 @@ async fn old_owners_get_their_crates_under_new_logins(cluster: &Cluster) {
     add(&upstream, "chisels", "1.0.0", &[]);
     upstream.own("chisels", &["BSmith", "acme", "carol"]);
     cluster.admin().publisher("robert").await;
-    cluster.command(&["team", "create", "tools"]).await;
+    cluster.cli("team create tools").ok().await;
     let accounts = cluster.scratch.path().join("accounts");
     let text = "bsmith robert\nacme,team:tools\ncarol caroline\n";
     std::fs::write(&accounts, text).expect("the test's directory is writable");
@@ -232,7 +230,7 @@ async fn old_owners_get_their_crates_under_new_logins(cluster: &Cluster) {
     assert!(outcome.success, "{}{}", outcome.stdout, outcome.stderr);
     outcome
         .says(&["owners   caroline has no account here", "add it to `registry.own_index_aliases`"]);
-    let owners = cluster.command(&["owner", "list", "chisels"]).await;
+    let owners = cluster.cli("owner list chisels").ok().await;
     let logins = owners.lines().skip(1).map(|line| line.split(' ').next());
     let logins: Vec<&str> = logins.flatten().collect();
     assert_eq!(logins, ["robert", "team:tools"]);

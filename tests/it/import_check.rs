@@ -123,7 +123,7 @@ async fn check_compares_removals_and_messages_but_not_spellings() {
     stage.import(&[]).await.expect(true, &[]);
 
     let removal = ["package", "remove", "npm:@acme/ui", "0.8.0"];
-    stage.cluster.command(&removal).await;
+    stage.cluster.cli(&removal).ok().await;
     // For Python, that is the same version.
     old.remove("pypi", &stage.wheel);
     old.add_wheel("pypi", &Wheel::new("acme-kit", "1.0.0"));

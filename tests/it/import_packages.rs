@@ -106,7 +106,7 @@ async fn people_change_the_package(stage: &NpmStage) {
         &["package", "unyank", "npm:@acme/ui", "1.0.1"],
         &["package", "remove", "npm:@acme/ui", "2.0.0", "--message", "it has a secret"],
     ] {
-        cluster.command(command).await;
+        cluster.cli(command).ok().await;
     }
 }
 

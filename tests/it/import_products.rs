@@ -49,7 +49,7 @@ async fn archives_move_from_any_folder_of_artifactory() {
     // Its folder has the name that lists have in Nexus.
     old.add_wheel("pypi", &Wheel::new("simple", "1.0"));
     let claim = ["namespace", "claim", "pypi:simple"];
-    stage.cluster.command(&claim).await;
+    stage.cluster.cli(&claim).ok().await;
     let (path, kit) = ("web/builds/kit/-/kit.tgz", NpmPackage::new("@acme/kit", "1.0.0"));
     old.add_file("npm", path, kit.tarball());
     old.change("npm", path, |file| {

@@ -16,7 +16,7 @@ async fn start() -> Cluster {
     let setup = Setup::nodes(1).set("packages.formats", formats);
     let cluster = setup.start().await;
     for names in ["npm:@acme", "pypi:acme-kit", "maven:com.acme", "go:example.com/Kit", "gem:kit"] {
-        cluster.command(&["namespace", "claim", names]).await;
+        cluster.cli("namespace claim").arg(names).ok().await;
     }
     write(&cluster, "token", "old-secret\n");
     cluster

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{
-    Answer, Cargo, Client, Cluster, NO_TOKEN, Outcome, Package, Reply, Setup, Upstream, amount,
-    cratekeeper, mirroring_crates, wait_until,
+    Answer, Cargo, Cli, Client, Cluster, NO_TOKEN, Outcome, Package, Reply, Setup, Upstream,
+    amount, mirroring_crates, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -110,15 +110,13 @@ async fn publish(
     token: &str,
     arguments: &[&str],
 ) -> Outcome {
-    let mut program = tokio::process::Command::new(cratekeeper());
-    cargo.isolate(&mut program);
-    program
-        .current_dir(directory)
-        .args(["publish", "--server", &cluster.public_url])
+    Cli::new("publish")
         .args(arguments)
-        .env("CRATEKEEPER_TOKEN", token)
-        .kill_on_drop(true);
-    program.output().await.expect("the binary starts").into()
+        .with_cargo(cargo)
+        .login(&cluster.public_url, token)
+        .current_dir(directory)
+        .run()
+        .await
 }
 
 /// Publishes these packages in one step.
@@ -186,7 +184,7 @@ async fn an_upstream_without_answers_does_not_delay_large_releases() {
     // Otherwise, no new name would be sent to the upstream.
     let allow = ["policy", "allow", "crates-io/*", "--rule", "private_names"];
     let allow = [&allow[..], &["--reason", "copies"]].concat();
-    cluster.command(&allow).await;
+    cluster.cli(&allow).ok().await;
     upstream.reply("/", Reply::silence());
     let packages = (0..150).map(|number| Package::new(&format!("part{number}"), "1.0.0"));
     let packages: Vec<Package> = packages.collect();

@@ -18,7 +18,7 @@ async fn one_node_grows_to_five_and_shrinks_again() {
             node.wait_alive().await;
             node.peer.to_string()
         };
-        cluster.command(&["cluster", "join", &address]).await;
+        cluster.cli("cluster join").arg(&address).ok().await;
         cluster.wait_voters(count).await;
         workload.progress(20).await;
     }
@@ -29,7 +29,7 @@ async fn one_node_grows_to_five_and_shrinks_again() {
     // Keep the first node, because the public URL points to it.
     for count in [4, 3, 2, 1] {
         let id = id_of(&cluster, &cluster.nodes[count].name).await;
-        cluster.command(&["cluster", "remove", &id.to_string()]).await;
+        cluster.cli("cluster remove").arg(id.to_string()).ok().await;
         cluster.nodes[count].kill();
         cluster.nodes.truncate(count);
         cluster.wait_voters(count).await;

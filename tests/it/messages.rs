@@ -60,16 +60,16 @@ async fn commands_accept_names_of_nodes_and_show_names_and_ids() {
     assert_ne!(id, "3");
 
     let transfer = ["cluster", "transfer-leader", "node-2"];
-    let said = cluster.command(&transfer).await;
+    let said = cluster.cli(&transfer).ok().await;
     assert!(said.contains("(`node-2`) leads"), "{said}");
-    let said = cluster.command(&["cluster", "status"]).await;
+    let said = cluster.cli("cluster status").ok().await;
     assert!(said.contains("), `node-2`"), "{said}");
 
-    let unknown = cluster.refused_command(&["cluster", "remove", "node-9"]).await;
+    let unknown = cluster.cli("cluster remove node-9").fails().await;
     assert!(unknown.contains("no node has the name `node-9`"), "{unknown}");
-    let gone = cluster.refused_command(&["cluster", "remove", "99"]).await;
+    let gone = cluster.cli("cluster remove 99").fails().await;
     assert!(gone.contains("cannot remove node 99: "), "{gone}");
 
-    let said = cluster.command(&["cluster", "remove", "node-3"]).await;
+    let said = cluster.cli("cluster remove node-3").ok().await;
     assert_eq!(said, format!("removed node {id} (`node-3`)\n"));
 }

@@ -2,7 +2,7 @@
 
 use cratekeeper_tests::{
     Client, Cluster, GoUpstream, ImageContent, ImageUpstream, NpmPackage, NpmUpstream, OsvDatabase,
-    OsvReport, Outcome, Package, PypiUpstream, Reply, Upstream, Wheel, avoid_midnight, digest_of,
+    OsvReport, Package, PypiUpstream, Reply, Upstream, Wheel, avoid_midnight, digest_of,
     mirrored_crate_path, mirroring_npm, npm_tarball_path, wait_for, wait_until,
 };
 use serde_json::{Value, json};
@@ -83,8 +83,7 @@ async fn a_failed_download_is_shown(cluster: &Cluster, pypi: &PypiUpstream) {
     let path = public_python::file_path(&admin, &wheel).await;
     admin.get(&path).await.expect_status(502);
 
-    let listing = cluster.tool(&["upstream", "list"]).output().await;
-    let warnings = Outcome::from(listing.expect("the binary starts")).stderr;
+    let warnings = cluster.faulty_cli("upstream list").run().await.stderr;
     for part in ["last failure of `pypi`", "six", "add it to the upstream's `hosts`"] {
         assert!(warnings.contains(part), "{warnings}");
     }
@@ -163,7 +162,7 @@ async fn one_command_shows_everything(cluster: &Cluster, npm: &NpmUpstream) {
     admin.set_rules(rules).await;
     admin.get(&npm_tarball_path(&package)).await.expect_status(403);
 
-    let shown = cluster.command(&["upstream", "show", "npm"]).await;
+    let shown = cluster.cli("upstream show npm").ok().await;
     for part in [
         "50% needed no upstream",
         "is-odd",
@@ -174,7 +173,7 @@ async fn one_command_shows_everything(cluster: &Cluster, npm: &NpmUpstream) {
         assert!(shown.contains(part), "{shown}");
     }
     assert!(!shown.contains("only Python") && !shown.contains("serde"), "{shown}");
-    let refused = cluster.refused_command(&["upstream", "show", "absent"]).await;
+    let refused = cluster.cli("upstream show absent").fails().await;
     assert!(refused.contains("there is no upstream `absent`"), "{refused}");
 }
 

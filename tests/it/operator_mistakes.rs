@@ -105,7 +105,7 @@ async fn a_forgotten_restore_setting_never_replaces_live_nodes() {
     let mut cluster = Setup::nodes(3).by_ordinal().quick_elections().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     let backup = cluster.scratch.path().join("backup").display().to_string();
-    cluster.command(&["backup", "create", "--to", &backup]).await;
+    cluster.cli("backup create --to").arg(&backup).ok().await;
     publish(&cluster, 0, "kept", "1.1.0").await;
     kill_all(&mut cluster);
     cluster.nodes[0].wipe();
@@ -286,7 +286,7 @@ async fn a_node_left_by_a_lost_majority_serves_what_it_has() {
     assert!(problem.contains(lost), "{status}");
     assert!(status["leader"].is_null(), "{status}");
     assert_eq!(status["health"], "no majority");
-    let said = cluster.refused_command(&["cluster", "status"]).await;
+    let said = cluster.cli("cluster status").fails().await;
     assert!(said.contains("the cluster has no majority"), "{said}");
     assert!(cluster.nodes[0].said().contains(lost));
 }

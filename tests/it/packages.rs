@@ -23,7 +23,7 @@ pub(crate) mod rows;
 pub(crate) mod space;
 mod turned_off;
 
-pub(crate) use copies::{a_lost_file_is_named, a_lost_machine_gets_its_packages_back, rebuild};
+pub(crate) use copies::{a_lost_file_is_named, a_lost_machine_gets_its_packages_back};
 pub(crate) use npm::{LOG_IN as NPM_LOG_IN, outdated_documents_change_nothing};
 pub(crate) use python::{
     a_node_without_a_majority_does_not_redirect, wheels_keep_their_name_and_content,

@@ -75,7 +75,7 @@ async fn prefetched_projects_build_without_upstreams() {
     command.extend(paths.iter().map(String::as_str));
     let asked = || gems.count(|path| path == "/info/old_pad");
     let before = asked();
-    let printed = cluster.command(&command).await;
+    let printed = cluster.cli(&command).ok().await;
     assert_eq!(printed, "fetched versions: 6 of 6\n");
     let is_recorded = async || before < asked();
     wait_until("the node reads what frame 1.0 needs", is_recorded).await;
@@ -117,7 +117,7 @@ async fn a_prefetch_names_what_is_refused_or_missing() {
     ];
 
     let command = ["upstream", "prefetch", &files[0], &files[1], &files[2]];
-    let refused = cluster.refused_command(&command).await;
+    let refused = cluster.cli(&command).fails().await;
     for part in [
         "maven:org.example:bad@1.0: ",
         "rule \"not this\" refuses it",
@@ -127,7 +127,7 @@ async fn a_prefetch_names_what_is_refused_or_missing() {
         assert!(refused.contains(part), "{part}: {refused}");
     }
     let other = ["upstream", "prefetch", &files[1], "--platform", "darwin/386"];
-    let unfit = cluster.refused_command(&other).await;
+    let unfit = cluster.cli(&other).fails().await;
     assert!(unfit.contains("for none of these platforms"), "{unfit}");
     maven.files.fail(UpstreamFault::Down);
     hub.fail(UpstreamFault::Down);
@@ -161,10 +161,10 @@ async fn a_prefetch_follows_gradle_and_notices_a_full_mirror() {
     let command = ["upstream", "prefetch", &path.display().to_string()];
 
     write("lib-metadata-1.0.jar");
-    let printed = cluster.command(&command).await;
+    let printed = cluster.cli(&command).ok().await;
     assert_eq!(printed, "fetched versions: 1 of 1\n");
     write("lib-1.0.zip");
-    let refused = cluster.refused_command(&command).await;
+    let refused = cluster.cli(&command).fails().await;
     assert!(refused.contains("maven.stored_bytes_max"), "{refused}");
 
     maven.files.fail(UpstreamFault::Down);

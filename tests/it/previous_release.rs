@@ -11,7 +11,6 @@ use cratekeeper_tests::{
 use reqwest::Method;
 use serde_json::json;
 
-use crate::backups::run_release;
 use crate::closed_registries::closed_npm;
 use crate::public::{list, versions};
 
@@ -83,7 +82,7 @@ async fn switch(cluster: &mut Cluster, binary: Option<&Path>) {
 
 /// Runs a command of this program, which must succeed, and returns its output.
 async fn run(program: &Path, cluster: &Cluster, arguments: &[&str]) -> String {
-    let outcome = run_release(program, cluster, arguments).await;
+    let outcome = cluster.cli_of(program, arguments).run().await;
     assert!(outcome.success, "{arguments:?}: {}", outcome.stderr);
     outcome.stdout
 }
@@ -166,7 +165,7 @@ async fn an_upgrade_keeps_owners_read_permissions_and_revocations(old: &Release)
 
     let wanted = json!({"name": "lost", "scopes": ["read"]});
     let (token_id, token) = admin.create_token("alice", &wanted).await;
-    cluster.command(&["token", "revoke", &token_id]).await;
+    cluster.cli("token revoke").arg(&token_id).ok().await;
 
     switch(&mut cluster, None).await;
 
@@ -195,8 +194,8 @@ async fn a_released_backup_restores_the_packages_of_all_formats(old: &Release) {
     assert_eq!(download(&admin, old.formats, "kit").await, files);
     publish_everywhere(&admin, old.formats, "tools").await;
     let continued = ["backup", "create", "--take-over-place", "--to", &place];
-    cluster.command(&continued).await;
-    cluster.command(&["backup", "verify", &place]).await;
+    cluster.cli(&continued).ok().await;
+    cluster.cli("backup verify").arg(&place).ok().await;
 }
 
 async fn an_upgraded_mirror_serves_its_files_without_the_upstream(old: &Release) {
@@ -224,7 +223,7 @@ async fn a_released_bundle_can_be_imported(old: &Release) {
     run(&old.binary, &open, &["upstream", "export", "--to", &bundle]).await;
 
     let closed = closed_npm(1, &upstream).start().await;
-    closed.command(&["upstream", "import", &bundle]).await;
+    closed.cli("upstream import").arg(&bundle).ok().await;
 
     let admin = closed.admin();
     assert_eq!(admin.get(&npm_tarball_path(&package)).await.body, tarball);

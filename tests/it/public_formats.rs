@@ -63,7 +63,7 @@ async fn publish_hidden_packages(admin: &Client) {
 
 async fn paths_above_namespaces_stay_here(cluster: &Cluster, go: &GoUpstream) {
     let claim = ["namespace", "claim", "go:example.net/plans/next"];
-    cluster.command(&claim).await;
+    cluster.cli(&claim).ok().await;
     cluster.admin().get("/go/example.net/!plans/@v/list").await.expect_status(404);
     assert!(!go.files.has_seen("plans"));
 }
@@ -170,11 +170,11 @@ async fn the_online_check_reads_a_known_file(
     let file = cluster.nodes[0].config().display().to_string();
     let check = ["config", "check", "--online", "--config", &file];
     go.publish("golang.org/x/text", "v0.3.0", &[]);
-    let missing = cluster.refused_command(&check).await;
+    let missing = cluster.cli(&check).fails().await;
     assert!(missing.contains("returned 404"), "{missing}");
     maven.publish("junit:junit:4.13.2", &[]);
-    cluster.command(&check).await;
+    cluster.cli(&check).ok().await;
     maven.files.fail(UpstreamFault::LoginPage);
-    let page = cluster.refused_command(&check).await;
+    let page = cluster.cli(&check).fails().await;
     assert!(page.contains("login page"), "{page}");
 }

@@ -5,7 +5,7 @@ use std::fs;
 use bytes::Bytes;
 use cratekeeper_tests::{
     Cluster, Gem, GemUpstream, GoUpstream, ImageContent, ImageUpstream, MavenUpstream, OsvDatabase,
-    OsvReport, Outcome, Setup, Visitor, WebhookReceiver, mirroring_images, wait_until,
+    OsvReport, Setup, Visitor, WebhookReceiver, mirroring_images, wait_until,
 };
 
 use crate::public_images::tags::a_young_manifest_waits;
@@ -98,7 +98,7 @@ async fn malware_of_maven_go_and_ruby_is_refused_shown_and_recalled() {
     is_sent(&receiver, &names).await;
     assert_has(&replay(&cluster).await, &names);
     for spelling in ["maven/org.example:Kit@1.1", "go/example.net/team/kit@1.1.0"] {
-        assert_has(&cluster.command(&["recall", spelling]).await, &["alice"]);
+        assert_has(&cluster.cli("recall").arg(spelling).ok().await, &["alice"]);
     }
     for sample in &samples {
         commands_decide(&cluster, sample).await;
@@ -120,20 +120,20 @@ async fn replay(cluster: &Cluster) -> String {
     let policy = r#"rule = [{ name = "a week old", hide = { younger_than = "7d" } }]"#;
     fs::write(&file, policy).expect("the test's directory is writable");
     let path = file.display().to_string();
-    cluster.command(&["policy", "apply", &path, "--dry-run", "--since", "30d"]).await
+    cluster.cli(&["policy", "apply", &path, "--dry-run", "--since", "30d"]).ok().await
 }
 
 async fn other_spellings_are_accepted(cluster: &Cluster, go: &GoUpstream) {
     let deny = async |target: &str| {
-        cluster.command(&["policy", "deny", target, "--reason", "SEC-3"]).await
+        cluster.cli(&["policy", "deny", target, "--reason", "SEC-3"]).ok().await
     };
     let (admin, old) = (cluster.admin(), "/go/example.net/old/@v/v2.0.0+incompatible.mod");
     go.publish("example.net/old", "v2.0.0+incompatible", &[]);
     deny("go/example.net/old@v2.0.0").await;
     admin.get(old).await.expect_status(403);
     deny("maven/org.example:train@Hoxton.RELEASE").await;
-    cluster.command(&["policy", "deny", "maven/org.example:train:Hoxton.RELEASE", "--undo"]).await;
-    cluster.command(&["policy", "disallow", "maven/org.example:Kit:1.1.Final"]).await;
+    cluster.cli("policy deny maven/org.example:train:Hoxton.RELEASE --undo").ok().await;
+    cluster.cli("policy disallow maven/org.example:Kit:1.1.Final").ok().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -143,8 +143,7 @@ async fn a_recall_and_a_denial_of_a_moved_tag_point_to_its_earlier_digest() {
     let mut cluster = setup.start().await;
     let [old, new] = a_young_manifest_waits(&mut cluster, &upstream).await;
     let all_output = async |arguments: &[&str]| {
-        let output = cluster.tool(arguments).output().await;
-        let outcome = Outcome::from(output.expect("the binary starts"));
+        let outcome = cluster.faulty_cli(arguments).run().await;
         outcome.stdout + &outcome.stderr
     };
     let (tag, earlier) = ("hub/library/web:1", format!("hub/library/web@{}", old.digest()));
@@ -154,20 +153,20 @@ async fn a_recall_and_a_denial_of_a_moved_tag_point_to_its_earlier_digest() {
     recall.extend(others.iter().map(String::as_str));
     assert_has(&all_output(&recall).await, &["A tag has moved", &old.digest(), &new.digest()]);
 
-    cluster.command(&["policy", "allow", tag, "--reason", "SEC-1"]).await;
+    cluster.cli(&["policy", "allow", tag, "--reason", "SEC-1"]).ok().await;
     let alice = cluster.admin().publisher("alice").await;
     alice.image("hub/library/web").assert_has("1", &new).await;
     wait_recorded(&cluster, &[&new]).await;
     let platform = format!("hub/library/web@{}", new.parts[0].digest());
     assert_has(&all_output(&["recall", &platform]).await, &["alice"]);
     assert_has(&replay(&cluster).await, &["a week old"]);
-    cluster.command(&["policy", "disallow", tag]).await;
+    cluster.cli("policy disallow").arg(tag).ok().await;
 
     for (target, warning) in [(tag, "clients get an earlier one"), ("hub/shop", "hub/library/shop")]
     {
         assert_has(&all_output(&["policy", "deny", target, "--reason", "SEC-2"]).await, &[warning]);
     }
-    cluster.command(&["policy", "deny", &earlier, "--reason", "SEC-3"]).await;
+    cluster.cli(&["policy", "deny", &earlier, "--reason", "SEC-3"]).ok().await;
     is_sent(&receiver, &[&old.digest(), &new.digest()]).await;
 }
 
@@ -185,16 +184,16 @@ async fn is_shown_and_recalled(cluster: &Cluster, sample: &Sample) {
     let problems = page(cluster, "/admin/problems").await;
     assert_has(&problems, &[name, "It is blocked now"]);
     let target = format!("{id}@{bad}");
-    assert_has(&cluster.command(&["upstream", "users", &target]).await, &["alice"]);
-    assert_has(&cluster.command(&["recall", &target]).await, &["alice"]);
+    assert_has(&cluster.cli("upstream users").arg(&target).ok().await, &["alice"]);
+    assert_has(&cluster.cli("recall").arg(&target).ok().await, &["alice"]);
 }
 
 async fn commands_decide(cluster: &Cluster, sample: &Sample) {
     let admin = cluster.admin();
     let [good, bad] = sample.versions.map(|it| format!("{}@{it}", sample.id));
-    cluster.command(&["policy", "deny", &good, "--reason", "SEC-1"]).await;
+    cluster.cli(&["policy", "deny", &good, "--reason", "SEC-1"]).ok().await;
     assert_eq!(admin.get(&sample.paths[0]).await.status, 403, "{good}");
-    cluster.command(&["policy", "allow", &bad, "--rule", "malware", "--reason", "SEC-2"]).await;
+    cluster.cli(&["policy", "allow", &bad, "--rule", "malware", "--reason", "SEC-2"]).ok().await;
     assert_eq!(admin.get(&sample.paths[1]).await.status, 200, "{bad}");
 }
 
@@ -214,20 +213,20 @@ async fn commands_and_pages_find_the_digest_of_a_public_tag() {
     let overview = page(&cluster, "/upstream/hub/library/web?version=1.27").await;
     assert_has(&overview, &["docker pull", &pinned, "1.27"]);
     assert_has(&page(&cluster, "/search?q=web").await, &["/upstream/hub/library/web"]);
-    assert_has(&cluster.command(&["upstream", "users", tagged]).await, &["alice"]);
-    assert_has(&cluster.command(&["recall", tagged]).await, &["alice"]);
-    let denied = cluster.command(&["policy", "deny", tagged, "--reason", "SEC-1"]).await;
+    assert_has(&cluster.cli("upstream users").arg(tagged).ok().await, &["alice"]);
+    assert_has(&cluster.cli("recall").arg(tagged).ok().await, &["alice"]);
+    let denied = cluster.cli(&["policy", "deny", tagged, "--reason", "SEC-1"]).ok().await;
     assert_has(&denied, &[&pinned]);
     alice.get(manifest).await.expect_status(403);
-    let explained = cluster.command(&["policy", "explain", "hub/web:1.27"]).await;
+    let explained = cluster.cli("policy explain hub/web:1.27").ok().await;
     assert_has(&explained, &["cannot be downloaded", &image.digest()]);
     let unknown = ["policy", "deny", "hub/web:edge", "--reason", "SEC-1"];
-    assert_has(&cluster.refused_command(&unknown).await, &["cannot find the digest"]);
+    assert_has(&cluster.cli(&unknown).fails().await, &["cannot find the digest"]);
     let file = cluster.scratch.path().join("images.txt");
     fs::write(&file, format!("hub/library/web:edge\n{pinned}\n")).expect("a writable directory");
     let path = file.display().to_string();
     let undo = ["policy", "deny", "--file", &path, "--reason", "SEC-1", "--undo"];
-    assert_has(&cluster.refused_command(&undo).await, &["knows no digest", "edge"]);
+    assert_has(&cluster.cli(&undo).fails().await, &["knows no digest", "edge"]);
     alice.get(manifest).await.expect_ok(manifest);
 
     cluster.admin().image("shop/api").push("1", &image).await;

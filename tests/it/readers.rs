@@ -69,7 +69,7 @@ async fn a_read_replica_without_its_volume_replaces_itself() {
 
     // The node is permanently gone, so an administrator removes it.
     cluster.nodes[1].kill();
-    cluster.command(&["cluster", "remove", &after.to_string()]).await;
+    cluster.cli("cluster remove").arg(after.to_string()).ok().await;
     cluster.nodes.truncate(1);
     cluster.wait_members(1, 0).await;
 }

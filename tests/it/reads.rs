@@ -72,7 +72,7 @@ async fn every_node_shows_acknowledged_crates_while_leadership_moves() {
     let moved = AtomicBool::new(false);
     let moving = async {
         for _ in 0..8 {
-            cluster.command(&["cluster", "transfer-leader"]).await;
+            cluster.cli("cluster transfer-leader").ok().await;
         }
         moved.store(true, Ordering::Relaxed);
     };

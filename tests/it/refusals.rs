@@ -109,12 +109,12 @@ async fn callers_see_only_what_they_can_get(cluster: &Cluster, alice: &Client) {
 
     // A hidden crate with the same name must not change what Alice sees.
     let sees_crate = async |client| !refusals(client, "upstream=crates-io").await.is_empty();
-    cluster.command(&["limit", "pad", "--to", "admin"]).await;
+    cluster.cli("limit pad --to admin").ok().await;
     let own = Package::new("pad", "9.0.0");
     admin.publish(&own).await.expect_ok("a crate");
     cluster.wait_converged().await;
     assert!(sees_crate(alice).await);
-    cluster.command(&["limit", "--open", "pad"]).await;
+    cluster.cli("limit --open pad").ok().await;
     cluster.wait_converged().await;
     assert_eq!([sees_crate(alice).await, sees_crate(admin).await], [false, true]);
 }
@@ -143,7 +143,7 @@ async fn a_list_without_a_denied_version_is_marked(cluster: &Cluster, services: 
     }
     admin.set_rules(json!([])).await;
     let deny = ["policy", "deny", "npm/is-odd@2.0.1", "--reason", "a test"];
-    cluster.command(&deny).await;
+    cluster.cli(&deny).ok().await;
     cluster.wait_converged().await;
 
     let page = format!("See {}/upstream/npm/is-odd?version=2.0.1", cluster.public_url);

@@ -26,7 +26,7 @@ async fn tokens_never_appear_in_files_logs_or_responses() {
     }
     let backup = cluster.scratch.path().join("backup");
     let place = backup.display().to_string();
-    cluster.command(&["backup", "create", "--to", &place]).await;
+    cluster.cli("backup create --to").arg(&place).ok().await;
     cluster.wait_converged().await;
 
     let mut responses = vec![admin.get("/api/v1/cluster").await.text()];

@@ -197,7 +197,7 @@ async fn downloads_and_deletions_work_if_all_disks_are_almost_full() {
     let refused = admin.publish(&Package::new("after", "1.0.0")).await;
     assert!(refused.status == 503 && refused.detail().contains("disk"), "{}", refused.text());
     let (id, _) = admin.create_token("admin", &json!({"name": "leaked", "scopes": ["read"]})).await;
-    cluster.command(&["token", "revoke", &id]).await;
+    cluster.cli("token revoke").arg(&id).ok().await;
     let reason = Some(r#"{"reason": "space"}"#.into());
     admin.send(Method::DELETE, "/api/v1/crates/before/1.0.0", reason).await.expect_ok("a removal");
 

@@ -1,7 +1,6 @@
 //! The program without a node, built as CI jobs install it.
 
 use cratekeeper_tests::{Outcome, Setup, small_cratekeeper};
-use tokio::process::Command;
 
 use crate::verify::Project;
 
@@ -11,9 +10,7 @@ async fn it_calls_a_registry_and_says_that_it_has_no_node() {
     let cluster = Setup::nodes(1).start().await;
     let project = Project::new(&cluster).await;
     let run = async |arguments: &[&str]| -> Outcome {
-        let mut command = cluster.against_this(Command::new(&program), arguments);
-        let output = command.current_dir(&project.directory).output().await;
-        output.expect("the program starts").into()
+        cluster.cli_of(&program, arguments).current_dir(&project.directory).run().await
     };
 
     let verified = run(&["verify", "--save"]).await;

@@ -6,7 +6,7 @@ use cratekeeper_tests::{S3Server, Scratch, Setup};
 async fn smoke_publishes_fetches_and_yanks_on_any_node() {
     let cluster = Setup::nodes(3).balanced().start().await;
     for _ in 0..3 {
-        let said = cluster.command(&["smoke"]).await;
+        let said = cluster.cli("smoke").ok().await;
         let steps: Vec<&str> =
             said.lines().filter_map(|line| line.split_whitespace().next()).collect();
         assert_eq!(steps, ["published", "indexed", "downloaded", "yanked"]);
@@ -23,7 +23,7 @@ async fn smoke_follows_a_download_into_the_bucket() {
     let store = s3.store();
     let setup = Setup::nodes(1).store(store).set("tarballs.redirect_seconds", 60);
     let cluster = setup.start_in(scratch).await;
-    let said = cluster.command(&["smoke", "--crate", "another-name"]).await;
+    let said = cluster.cli("smoke --crate another-name").ok().await;
     assert!(said.contains("published  another-name 0.0."), "{said}");
     assert!(said.contains("downloaded the same bytes"), "{said}");
 }

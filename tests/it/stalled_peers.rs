@@ -99,7 +99,7 @@ async fn gated(leads: bool) -> (Cluster, Gate) {
     };
     let cluster = Setup::nodes(3).quick_elections().start_with(prepared).await;
     let to = if leads { "node-1" } else { "node-2" };
-    cluster.command(&["cluster", "transfer-leader", to]).await;
+    cluster.cli("cluster transfer-leader").arg(to).ok().await;
     (cluster, gate.expect("it was prepared"))
 }
 

@@ -67,9 +67,12 @@ impl Project {
 
     /// Runs the command in a folder of the project.
     async fn verify_in(&self, folder: &str, cluster: &Cluster, arguments: &[&str]) -> Outcome {
-        let mut command = cluster.tool(&[&["verify"][..], arguments].concat());
-        let output = command.current_dir(self.directory.join(folder));
-        output.output().await.expect("the binary starts").into()
+        cluster
+            .faulty_cli("verify")
+            .args(arguments)
+            .current_dir(self.directory.join(folder))
+            .run()
+            .await
     }
 
     async fn verified(&self, cluster: &Cluster, arguments: &[&str]) -> String {
@@ -148,7 +151,7 @@ async fn publish_core_by_a_job(cluster: &Cluster, gitlab: &IdentityProvider) {
     cluster.admin().publish(&first).await.expect_ok("a crate");
     let pipeline = ["trust", "gitlab", "acme/anvils", "--protected"];
     let rest = ["--file", ".gitlab-ci.yml", "--crate", "anvil-*"];
-    cluster.command(&[&pipeline[..], &rest].concat()).await;
+    cluster.cli(&[&pipeline[..], &rest].concat()).ok().await;
     let token = gitlab.job_token(gitlab_job(gitlab, "acme/anvils"), &cluster.public_url);
     let job = cluster.admin().with_token(&token);
     job.publish(&core()).await.expect_ok("a version");
@@ -326,14 +329,14 @@ async fn restores_are_reported() {
     project.verified(&cluster, &["--save"]).await;
     let backup = cluster.scratch.path().join("backup");
     let backup = backup.to_str().expect("UTF-8").to_owned();
-    cluster.command(&["backup", "create", "--to", &backup]).await;
+    cluster.cli("backup create --to").arg(&backup).ok().await;
 
     restore(&mut cluster, &backup).await;
     let shown = project.verified(&cluster, &[]).await;
     assert!(shown.contains("continues Cargo.checkpoint (2)"), "{shown}");
 
     let continued = ["backup", "create", "--to", &backup, "--take-over-place"];
-    cluster.command(&continued).await;
+    cluster.cli(&continued).ok().await;
 
     // This restore loses a version.
     let lost = anvil(&cluster, "1.1.0");
@@ -366,6 +369,6 @@ async fn restore(cluster: &mut Cluster, backup: &str) {
     let config = node.config().to_str().expect("UTF-8").to_owned();
     let restore = ["restore", "--from", backup, "--config", &config];
     let restore = [&restore[..], &["--take-over-store"]].concat();
-    cluster.command(&restore).await;
+    cluster.cli(&restore).ok().await;
     cluster.nodes[0].start_and_wait().await;
 }

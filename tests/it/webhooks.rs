@@ -111,7 +111,7 @@ async fn others_do_not_delay_a_resend(cluster: &Cluster, receiver: &WebhookRecei
     })
     .await;
     let before = receiver.messages().len();
-    cluster.command(&["webhook", "resend", "ci", "--after", "0"]).await;
+    cluster.cli("webhook resend ci --after 0").ok().await;
     let mut others = 0;
     wait_until_within("the events arrive again", Duration::from_secs(20), async || {
         others += 1;
@@ -225,7 +225,7 @@ async fn chats_get_a_release_in_one_message_and_teams_their_crates() {
     let packages = ["anvils", "bolts"].map(|name| Package::new(name, "1.0.0"));
     release(&admin, &packages).await.expect_ok("a release");
     // The chat waits for more events at the moment, and must still get these only once.
-    cluster.command(&["webhook", "resend", "chat"]).await;
+    cluster.cli("webhook resend chat").ok().await;
     wait_until_within("the chat learns about it", BEFORE_FALLBACK, async || {
         !chat.accepted().is_empty()
     })
@@ -239,7 +239,7 @@ async fn chats_get_a_release_in_one_message_and_teams_their_crates() {
         &["team", "add", "smiths", "admin"],
         &["owner", "add", "bolts", "team:smiths"],
     ] {
-        cluster.command(command).await;
+        cluster.cli(command).ok().await;
     }
     admin.store_docs("anvils/1.0.0", docs_archive(&[])).await.expect_ok("documentation");
     publish(&admin, "anvils", "1.1.0").await;
@@ -342,9 +342,9 @@ async fn a_failing_receiver_delays_only_itself() {
     let admin = cluster.admin();
     refused_events_wait_for_a_later_one(&admin, &picky).await;
 
-    let tested = cluster.command(&["webhook", "test", "picky"]).await;
+    let tested = cluster.cli("webhook test picky").ok().await;
     assert!(tested.contains("200 OK: ok"), "{tested}");
-    let refused = cluster.refused_command(&["webhook", "test", "gone"]).await;
+    let refused = cluster.cli("webhook test gone").fails().await;
     assert!(refused.contains("410 Gone"), "{refused}");
     assert!(!refused.contains("/hook"), "{refused}");
     wait_until("a timeout", async || {
@@ -456,7 +456,7 @@ async fn old_events_are_skipped(cluster: &Cluster, gone: &WebhookReceiver) {
     wait_until_within("they are sent again", BEFORE_FALLBACK, async || gone.accepted().len() == 3)
         .await;
     assert_eq!(versions(gone), ["1.0.0", "1.1.0", "1.2.0"]);
-    let list = cluster.command(&["webhook", "list"]).await;
+    let list = cluster.cli("webhook list").ok().await;
     let row = list.lines().find(|line| line.starts_with("gone"));
     assert!(row.is_some_and(|row| row.ends_with('-')), "{list}");
 }

@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 use toml::Table;
 
 use crate::balancer::{Balance, Balancer};
-use crate::binary::cratekeeper;
 use crate::bridge::Bridge;
-use crate::cargo::{Cargo, Outcome};
+use crate::cargo::Cargo;
+use crate::cli::{Arguments, Cli};
 use crate::client::Client;
 use crate::history::{Final, History, Promises, witness};
 use crate::lab::FakeClock;
@@ -410,49 +410,27 @@ impl Cluster {
         Cargo::new(&self.scratch, who, &self.index(), &self.admin_token)
     }
 
-    /// Runs the command line against the public URL and returns its output. Panics if it fails.
-    pub async fn command(&self, arguments: &[&str]) -> String {
-        let outcome = self.run_command(arguments).await;
-        let Outcome { stdout, stderr, .. } = &outcome;
-        assert!(outcome.success, "{arguments:?}: {stdout}{stderr}");
-        outcome.stdout
+    /// A command of the administrator, against the public URL.
+    pub fn cli(&self, arguments: &(impl Arguments + ?Sized)) -> Cli {
+        self.as_admin(Cli::new(arguments))
     }
 
-    /// Runs a command that must fail, and returns its error output.
-    pub async fn refused_command(&self, arguments: &[&str]) -> String {
-        let outcome = self.run_command(arguments).await;
-        assert!(!outcome.success, "{arguments:?}: {}", outcome.stdout);
-        outcome.stderr
+    /// Like [`Cluster::cli`], with the program of another release.
+    pub fn cli_of(&self, release: &Path, arguments: &(impl Arguments + ?Sized)) -> Cli {
+        self.as_admin(Cli::of(release).args(arguments.words()))
     }
 
-    pub async fn run_command(&self, arguments: &[&str]) -> Outcome {
-        let command = tokio::process::Command::new(cratekeeper());
-        let mut command = self.against_this(command, arguments);
-        command.output().await.expect("the binary starts").into()
+    /// Like [`Cluster::cli`], with the same mutation and points as the first node, if it has any.
+    pub fn faulty_cli(&self, arguments: &(impl Arguments + ?Sized)) -> Cli {
+        match &self.faults {
+            Some(_) => self.as_admin(self.nodes[0].faulty_cli(arguments)),
+            None => self.cli(arguments),
+        }
     }
 
-    /// Returns a command against the public URL that has the same mutation as the nodes, if any. A test can add arguments.
-    pub fn tool(&self, arguments: &[&str]) -> tokio::process::Command {
-        let command = match &self.faults {
-            Some(_) => self.nodes[0].tool(&[]),
-            None => tokio::process::Command::new(cratekeeper()),
-        };
-        self.against_this(command, arguments)
-    }
-
-    /// Adds the arguments, the public URL and the token of the administrator to a program.
-    pub fn against_this(
-        &self,
-        mut command: tokio::process::Command,
-        arguments: &[&str],
-    ) -> tokio::process::Command {
-        let token_file = self.scratch.path().join("admin-token");
-        command
-            .args(arguments)
-            .args(["--server", &self.public_url, "--token-file"])
-            .arg(token_file)
-            .kill_on_drop(true);
-        command
+    fn as_admin(&self, cli: Cli) -> Cli {
+        cli.args(["--server", &self.public_url, "--token-file"])
+            .arg(self.scratch.path().join("admin-token"))
     }
 
     /// File of a tarball in the store, if it is there. Nodes use an older layout of the store in the first seconds after their start.
@@ -616,7 +594,7 @@ impl Cluster {
     /// Creates snapshots until the leader's log no longer reaches back to `index`.
     pub async fn purge_beyond(&self, index: u64) {
         wait_until("the log is purged", async || {
-            self.command(&["cluster", "snapshot"]).await;
+            self.cli("cluster snapshot").ok().await;
             let leader = self.leader().await;
             let state: Value = self.admin_at(leader).cluster().await;
             state["purged"].as_u64().is_some_and(|purged| purged > index)

@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use crate::binary::{cratekeeper, mutated_cratekeeper};
+use crate::cli::{Arguments, Cli};
 use crate::node::Node;
 use crate::scratch::Scratch;
 use crate::wait::wait_until;
@@ -53,11 +54,9 @@ impl Node {
     }
 
     /// A command of the command line into which the same faults can be injected.
-    pub fn tool(&self, arguments: &[&str]) -> tokio::process::Command {
+    pub fn faulty_cli(&self, arguments: &(impl Arguments + ?Sized)) -> Cli {
         let faults = self.faults.as_ref().expect("a node of a faulty cluster");
-        let mut command = tokio::process::Command::new("env");
-        command.args(faults.environment()).arg(self.program()).args(arguments).kill_on_drop(true);
-        command
+        Cli::of("env").args(faults.environment()).arg(self.program()).args(arguments.words())
     }
 
     /// Aborts the process the next time it passes `point`, without running any destructors.

@@ -51,9 +51,7 @@ impl Cluster {
     pub async fn apply_policy(&self, policy: &str, options: &[&str]) -> String {
         let file = self.scratch.path().join("policy.toml");
         fs::write(&file, policy).expect("the test's directory is writable");
-        let file = file.display().to_string();
-        let command = ["policy", "apply", &file];
-        self.command(&[&command[..], options].concat()).await
+        self.cli("policy apply").arg(file).args(options).ok().await
     }
 
     /// Downloads a version, and waits until all nodes know that it is in use.

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::binary::cratekeeper;
+use crate::cli::Cli;
 use crate::cluster::Cluster;
 use crate::node::Node;
 
 /// Collects all files below a directory.
 pub fn files_below(directory: &Path, files: &mut BTreeSet<PathBuf>) {
-    for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
         let path = entry.path();
         if path.is_dir() {
             files_below(&path, files);
@@ -21,7 +21,7 @@ pub fn files_below(directory: &Path, files: &mut BTreeSet<PathBuf>) {
 }
 
 pub fn bytes_below(directory: &Path) -> u64 {
-    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let sizes = entries.map(|entry| match entry.metadata() {
         Ok(metadata) if metadata.is_dir() => bytes_below(&entry.path()),
         Ok(metadata) => metadata.len(),
@@ -58,6 +58,7 @@ pub fn path_text(path: &Path) -> &str {
 }
 
 impl Cluster {
+    /// The directory of the store on disk.
     pub fn store(&self) -> PathBuf {
         self.scratch.path().join("tarballs")
     }
@@ -65,13 +66,9 @@ impl Cluster {
     /// Deletes the node's data and all packages, and restores the backup. Returns what the command prints.
     pub async fn lose_and_restore(&mut self, place: &str) -> String {
         self.nodes[0].wipe();
-        let store = self.scratch.path().join("tarballs");
-        std::fs::remove_dir_all(store).expect("the test's directory is writable");
-        let config = self.nodes[0].config().to_owned();
-        let config = config.to_str().expect("a test's path is UTF-8");
-        let restore = ["restore", "--from", place, "--config", config];
-        let outcome = self.run_command(&restore).await;
-        assert!(outcome.success, "{}", outcome.stderr);
+        fs::remove_dir_all(self.store()).expect("the test's directory is writable");
+        let restore = self.cli(&["restore", "--from", place, "--config"]);
+        let outcome = restore.arg(self.nodes[0].config()).succeeds().await;
         outcome.stdout + &outcome.stderr
     }
 }
@@ -90,15 +87,8 @@ impl Node {
 
     /// Checks that the derived data of a stopped node matches its history. Returns the output of the command.
     pub async fn verify_derived_data(&self, what: &str) -> String {
-        let output = tokio::process::Command::new(cratekeeper())
-            .args(["rebuild", "--verify", "--data-dir"])
-            .arg(&self.directory)
-            .output()
-            .await
-            .expect("the binary starts");
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        let errors = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{what}: {said}{errors}");
-        said
+        let outcome = Cli::new("rebuild --verify --data-dir").arg(&self.directory).run().await;
+        assert!(outcome.success, "{what}: {}{}", outcome.stdout, outcome.stderr);
+        outcome.stdout
     }
 }

@@ -1,4 +1,4 @@
-//! Nodes whose clocks can jump ahead. So no test waits for days.
+//! A cluster whose clocks jump ahead to its next garbage collection, so that no test waits for days.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,8 +7,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use time::Date;
 
-use crate::binary::cratekeeper;
 use crate::cargo::Outcome;
+use crate::cli::Cli;
 use crate::client::Client;
 use crate::cluster::{Cluster, Setup};
 use crate::scratch::Scratch;
@@ -27,11 +27,7 @@ pub struct SweptCluster {
 impl SweptCluster {
     pub async fn start(setup: Setup, scratch: Scratch) -> SweptCluster {
         let cluster = setup.with_clocks().start_in(scratch).await;
-        let registry = SweptCluster {
-            admin: cluster.admin(),
-            store: cluster.scratch.path().join("tarballs"),
-            cluster,
-        };
+        let registry = SweptCluster { admin: cluster.admin(), store: cluster.store(), cluster };
         // The first sweep comes right after the start. Later ones come only after the clocks have jumped.
         registry.wait_for_sweep(1.0, None).await;
         registry
@@ -90,14 +86,7 @@ impl SweptCluster {
 
     /// Runs the command line with the configuration of the first node.
     pub async fn run(&self, arguments: &[&str]) -> Outcome {
-        let config = self.cluster.nodes[0].config();
-        let run = tokio::process::Command::new(cratekeeper())
-            .args(arguments)
-            .arg("--config")
-            .arg(config)
-            .kill_on_drop(true)
-            .output();
-        run.await.expect("the binary starts").into()
+        Cli::new(arguments).arg("--config").arg(self.cluster.nodes[0].config()).run().await
     }
 
     /// Sets the clock ahead, and waits until the daily cleaning is over.

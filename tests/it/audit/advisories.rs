@@ -119,8 +119,8 @@ async fn a_bundle_carries_advisories_and_their_age() {
 
     let connected = audit(&open.admin(), &urls).await;
     let path = open.scratch.path().join("bundle.tar").display().to_string();
-    open.command(&["upstream", "export", "--to", &path]).await;
-    closed.command(&["upstream", "import", &path]).await;
+    open.cli("upstream export --to").arg(&path).ok().await;
+    closed.cli("upstream import").arg(&path).ok().await;
 
     // Only Debian was named before the import.
     for report in [connected, audit(&closed.admin(), &urls).await] {

@@ -74,7 +74,7 @@ async fn store_and_discard(cluster: &Cluster, backup: &[&str]) -> Objects {
     unused.extend(store(cluster, OF_WORKER, (IMAGE, &again.digest()), "scanned").await);
     let shared = store(cluster, OF_PUBLISHER, (IMAGE, "both"), "shared").await;
     assert_eq!((unused.len(), shared.len()), (4, 1));
-    cluster.command(backup).await;
+    cluster.cli(backup).ok().await;
 
     store(cluster, OF_PUBLISHER, (APP, "1.1.0"), "current").await;
     let (path, reason) =
@@ -127,7 +127,7 @@ async fn mark_and_delete(calendar: &mut Calendar) -> Objects {
     }
     let left = objects(&calendar.cluster);
     assert!(lists.iter().all(|it| it.is_subset(&left)), "a marked image has lost its list");
-    calendar.cluster.command(&["package", "restore", IMAGE, "git-2"]).await;
+    calendar.cluster.cli(&["package", "restore", IMAGE, "git-2"]).ok().await;
     calendar.run_after(5).await;
     assert_eq!(calendar.versions(IMAGE).await, ["again", "git-2", "git-3"]);
 
@@ -168,9 +168,9 @@ async fn sweep_and_backups_keep_exactly_the_lists_in_use() {
 
     let config = cluster.nodes[0].config().display().to_string();
     for place in &places {
-        cluster.command(&create(place)).await;
+        cluster.cli(&create(place)).ok().await;
         let verify = ["backup", "verify", "--tarballs", "--config", &config, place];
-        cluster.command(&verify).await;
+        cluster.cli(&verify).ok().await;
     }
     assert!(objects_in(&scratch.join("new/packages")).is_disjoint(&unused));
 

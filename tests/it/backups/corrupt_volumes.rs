@@ -9,7 +9,7 @@ use cratekeeper_tests::{
 use fastrand::Rng;
 use serde_json::Value;
 
-use super::{copy, json, refused, run};
+use super::{copy, json, refused};
 use crate::rot::damage::{KINDS, files_below, inflict};
 
 /// A stopped node, and a copy of its directory that a test may corrupt.
@@ -32,7 +32,7 @@ impl Volume {
         publish(&cluster, 0..22).await;
         wait_until("a snapshot", async || !files(&original, "snapshot: its hash").is_empty()).await;
         if purges_log {
-            cluster.command(&["cluster", "snapshot"]).await;
+            cluster.cli("cluster snapshot").ok().await;
         }
         json(&cluster, &["backup", "create", "--without-packages", "--to", path_text(&earlier)])
             .await;
@@ -58,7 +58,7 @@ impl Volume {
         let before = contents();
         let create = ["backup", "create", "--take-over-place", "--output", "json"];
         let places = ["--to", path_text(place), "--data-dir", path_text(&self.data)];
-        let outcome = run(&self.cluster, &[&create[..], &places].concat()).await;
+        let outcome = self.cluster.cli(&[&create[..], &places].concat()).run().await;
         let created = serde_json::from_str(&outcome.stdout).expect(&outcome.stderr);
         assert!(before == contents(), "the directory has changed");
 

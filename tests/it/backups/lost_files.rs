@@ -9,7 +9,7 @@ use cratekeeper_tests::{
     serving_images, small_image,
 };
 
-use super::{json, lose_everything, refused, run, write};
+use super::{json, lose_everything, refused, write};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restore_replaces_corrupt_files_and_keeps_newer_metadata() {
@@ -62,7 +62,7 @@ async fn each_backup_and_restore_reports_a_lost_file() {
     fs::remove_file(&file).expect("the store is writable");
     refused(&cluster, &with_packages).await;
     for _ in 0..2 {
-        let outcome = run(&cluster, &without).await;
+        let outcome = cluster.cli(&without).run().await;
         let is_named = outcome.stdout.contains("missing: gone");
         assert!(!outcome.success && is_named, "{}", outcome.stdout);
     }

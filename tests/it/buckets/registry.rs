@@ -65,7 +65,8 @@ async fn publish(cluster: &Cluster, version: &str) {
 async fn back_up(cluster: &Cluster) {
     let config = cluster.nodes[0].config().to_str().expect("UTF-8");
     cluster
-        .command(&["backup", "create", "--to", BACKUPS, "--check-tarballs=all", "--config", config])
+        .cli(&["backup", "create", "--to", BACKUPS, "--check-tarballs=all", "--config", config])
+        .ok()
         .await;
 }
 

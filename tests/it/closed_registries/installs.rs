@@ -78,7 +78,7 @@ pub(crate) async fn one_bundle_is_enough(start_closed: impl AsyncFnOnce(Setup) -
     open.nodes[0].stop().await;
     let requests = upstreams.requests();
 
-    let mut command = closed.tool(&["upstream", "import", &bundle.path]);
+    let mut command = closed.faulty_cli("upstream import").arg(&bundle.path).into_command();
     let mut killed = command.spawn().expect("the binary starts");
     closed.admin().recorded("public_file_used", 1).await;
     killed.kill().await.expect("the import can be killed");

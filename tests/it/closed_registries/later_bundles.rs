@@ -22,7 +22,7 @@ async fn later_bundles_bring_changes_and_older_ones_undo_nothing() {
 
     let changed = upstream.add(&old.clone().file("fix.js", "a fix"));
     let accept = ["upstream", "accept", "npm/left-pad@1.0.0"];
-    open.command(&accept).await;
+    open.cli(&accept).ok().await;
     open.admin().get(&npm_tarball_path(&old)).await.expect_ok(NAME);
     open.admin().recorded("public_file_stored", 1).await;
     let third = export(&open, "third.tar", second.until).await;

@@ -112,7 +112,7 @@ async fn first_answers(
     recorder: &Recorder,
 ) -> Option<Answers> {
     for package in ["crates-io/evil", "hub/library/evil"] {
-        open.command(&["policy", "deny", package, "--reason", "a test"]).await;
+        open.cli(&["policy", "deny", package, "--reason", "a test"]).ok().await;
     }
 
     for (path, _) in WITHOUT_FILES {

@@ -3,8 +3,8 @@
 use std::fs;
 
 use cratekeeper_tests::{
-    Cluster, GoUpstream, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Outcome, Setup,
-    mirroring_npm, wait_until,
+    Cluster, GoUpstream, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Setup, mirroring_npm,
+    wait_until,
 };
 
 use super::{closed_npm, export, import, offline};
@@ -19,9 +19,7 @@ pub(crate) fn place(cluster: &Cluster) -> String {
 }
 
 pub(crate) async fn back_up(cluster: &Cluster) {
-    let mut command = cluster.tool(&["backup", "create", "--to", &place(cluster)]);
-    let outcome = Outcome::from(command.output().await.expect("the binary starts"));
-    assert!(outcome.success, "{}", outcome.stderr);
+    cluster.faulty_cli("backup create --to").arg(place(cluster)).ok().await;
 }
 
 /// Restores that backup on an empty machine, and returns what the command has printed.
@@ -75,7 +73,7 @@ pub(crate) async fn malware_stays_denied(start_closed: impl AsyncFnOnce(Setup) -
     assert!(theirs == ours, "the backup has old advisories");
 
     fs::write(format!("{backup}/metadata/advisories"), [0; 64]).expect("it is writable");
-    let corrupt = closed.refused_command(&["backup", "verify", &backup]).await;
+    let corrupt = closed.cli("backup verify").arg(&backup).fails().await;
     assert!(corrupt.contains("metadata/advisories"), "{corrupt}");
 
     // Now it is like a backup of release 0.4.0.

@@ -107,7 +107,7 @@ async fn a_gap_stops_only_the_import_into_an_offline_upstream() {
     // The package has events before and after this range, but none in it.
     let (path, end) = (format!("{}.between", first.path), first.until.to_string());
     let between = ["upstream", "export", "--after", &end, "--until", &end, "--to", &path];
-    open.command(&between).await;
+    open.cli(&between).ok().await;
     assert_refused(&closed, &path, "upstream export --after 0").await;
     let noted = import(&online, &second, &[]).await;
     assert!(noted.contains("left out the upstream `npm`"), "{noted}");

@@ -31,7 +31,7 @@ async fn manifests_name_a_second_registry_and_downloads_use_its_mirror() {
     job.write("app/.cargo/config.toml", cargo_registry("company", &cluster.public_url));
     let fetch = format!("rm -rf .cargo/registry; cd app; {ENV}; cargo fetch");
     job.ok(&fetch).await;
-    cluster.command(&["policy", "deny", "vendor/vend-core@1.0.0", "--reason", "A-1"]).await;
+    cluster.cli("policy deny vendor/vend-core@1.0.0 --reason A-1").ok().await;
     job.refused(&fetch, &["got 403"]).await;
 }
 

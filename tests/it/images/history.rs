@@ -1,8 +1,6 @@
 //! The history of an image says when each tag moved, to what, and who did that. It is also the source of all that nodes know about images.
 
-use cratekeeper_tests::{
-    IdentityProvider, cratekeeper, gitlab_job, serving_images, small_image, small_index,
-};
+use cratekeeper_tests::{IdentityProvider, gitlab_job, serving_images, small_image, small_index};
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -45,16 +43,10 @@ async fn the_history_names_every_move_of_a_tag() {
     ]);
     assert_eq!(json!(moves), expected, "{history}");
     let printed = ["package", "history", "image:platform/api", "latest"];
-    let printed = cluster.command(&printed).await;
+    let printed = cluster.cli(&printed).ok().await;
     let commit = claims["sha"].as_str().expect("a commit");
     assert!(printed.contains(&commit[..7]) && printed.contains("acme/api"), "{printed}");
 
     cluster.nodes[0].stop().await;
-    let rebuilt = tokio::process::Command::new(cratekeeper())
-        .args(["rebuild", "--verify", "--data-dir"])
-        .arg(&cluster.nodes[0].directory)
-        .output();
-    let rebuilt = rebuilt.await.expect("the binary starts");
-    let errors = String::from_utf8_lossy(&rebuilt.stderr);
-    assert!(rebuilt.status.success(), "{errors}");
+    cluster.nodes[0].verify_derived_data("a rebuild").await;
 }

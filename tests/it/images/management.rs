@@ -33,37 +33,37 @@ async fn commands_about_owners_and_readers_accept_images() {
     admin.publisher("bob").await;
     image.push("1.0.0", &small_image(1)).await;
 
-    let listed = cluster.command(&["package", "list", "api"]).await;
+    let listed = cluster.cli("package list api").ok().await;
     assert!(listed.contains(ID) && listed.contains("1.0.0"), "{listed}");
-    let shown = cluster.command(&["package", "show", ID]).await;
+    let shown = cluster.cli("package show").arg(ID).ok().await;
     assert!(shown.contains(&small_image(1).digest()), "{shown}");
     // An index can also name attestations, so not every manifest is a platform.
     assert!(shown.contains("MANIFESTS"), "{shown}");
 
-    let added = cluster.command(&["owner", "add", ID, "bob"]).await;
+    let added = cluster.cli(&["owner", "add", ID, "bob"]).ok().await;
     assert_eq!(added, "bob now owns the image `platform/api`\n");
-    let owners = cluster.command(&["owner", "list", ID]).await;
+    let owners = cluster.cli("owner list").arg(ID).ok().await;
     assert!(owners.contains("bob"), "{owners}");
-    let refused = cluster.refused_command(&["trust", "require", ID]).await;
+    let refused = cluster.cli("trust require").arg(ID).fails().await;
     assert!(refused.contains("no pipeline can publish"), "{refused}");
-    let refused = cluster.refused_command(&["owner", "list", "image:none"]);
+    let refused = cluster.cli("owner list image:none").fails();
     let refused = refused.await;
     assert!(refused.contains("there is no image `none`"), "{refused}");
 
     let limit = ["limit", "image:platform/*", "--to", "bob"];
-    cluster.command(&limit).await;
-    let limits = cluster.command(&["limit", "list"]).await;
+    cluster.cli(&limit).ok().await;
+    let limits = cluster.cli("limit list").ok().await;
     assert!(limits.contains("image:platform/*  bob"), "{limits}");
     let open = ["limit", "--open", "image:platform/*"];
-    cluster.command(&open).await;
-    assert_eq!(cluster.command(&["limit", "list"]).await, "PACKAGES  READERS\n");
+    cluster.cli(&open).ok().await;
+    assert_eq!(cluster.cli("limit list").ok().await, "PACKAGES  READERS\n");
 
     // Scripts still use the old name of the option.
     for option in ["--package", "--crate"] {
         let create = ["token", "create", "bob", "--name", "ci", option, ID];
-        cluster.command(&create).await;
+        cluster.cli(&create).ok().await;
     }
-    let tokens = cluster.command(&["token", "list", "bob"]).await;
+    let tokens = cluster.cli("token list bob").ok().await;
     assert_eq!(tokens.matches(ID).count(), 2, "{tokens}");
 }
 
@@ -90,10 +90,10 @@ async fn a_removal_takes_only_what_nothing_else_needs() {
     let reason = format!("{}, which has the tag `1.0.0`", old.digest());
     refused.expect_status(400);
     assert!(refused.text().contains(&reason), "{}", refused.text());
-    cluster.command(&["package", "remove", ID, "latest"]).await;
+    cluster.cli(&["package", "remove", ID, "latest"]).ok().await;
     image.assert_has("1.0.0", &old).await;
 
-    cluster.command(&["package", "remove", ID, "1.0.0"]).await;
+    cluster.cli(&["package", "remove", ID, "1.0.0"]).ok().await;
     for gone in [&old, &signature, &tagged_signature, &old.parts[0]] {
         let path = format!("manifests/{}", gone.digest());
         image.get(&path).await.expect_status(404);
@@ -102,7 +102,7 @@ async fn a_removal_takes_only_what_nothing_else_needs() {
     image.assert_has("2.0.0", &other).await;
     assert_eq!(image.tags(None).await, ["2.0.0", "arm"]);
     let refused = ["package", "remove", ID, "1.0.0"];
-    let refused = cluster.refused_command(&refused).await;
+    let refused = cluster.cli(&refused).fails().await;
     assert!(refused.contains("has no tag `1.0.0`"), "{refused}");
     cluster.assert_explained().await;
 }
@@ -121,16 +121,16 @@ async fn pruning_spares_the_newest_tags() {
 
     let prune = ["package", "prune", "image:platform/*", "--tags", "git-*"];
     let rule = ["--keep", "2", "--dry-run"];
-    let planned = cluster.command(&[&prune[..], &rule].concat()).await;
+    let planned = cluster.cli(&[&prune[..], &rule].concat()).ok().await;
     assert!(planned.contains("stays: `v1` does not match"), "{planned}");
     assert!(planned.contains("1 of 4 manifests would be removed"), "{planned}");
     let rule = ["--keep", "0", "--unpulled", "30d"];
-    let planned = cluster.command(&[&prune[..], &rule].concat()).await;
+    let planned = cluster.cli(&[&prune[..], &rule].concat()).ok().await;
     assert!(planned.contains("stays: was pushed on"), "{planned}");
     assert_eq!(image.tags(None).await, all);
 
     let rule = ["--keep", "2", "--output", "json"];
-    let pruned = cluster.command(&[&prune[..], &rule].concat()).await;
+    let pruned = cluster.cli(&[&prune[..], &rule].concat()).ok().await;
     let pruned: Value = serde_json::from_str(&pruned).expect("JSON");
     assert_eq!(pruned["removed"][0], small_image(20).digest());
     assert_eq!(image.tags(None).await, ["git-1", "git-3", "git-4", "v1"]);

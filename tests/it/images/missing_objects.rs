@@ -7,7 +7,7 @@ use bytes::Bytes;
 use cratekeeper_domain::ObjectId;
 use cratekeeper_store::{S3Options, Store};
 use cratekeeper_tests::{
-    Answer, Client, Cluster, Image, ImageContent, Node, S3Server, Scratch, cratekeeper, digest_of,
+    Answer, Cli, Client, Cluster, Image, ImageContent, Node, S3Server, Scratch, digest_of,
     serving_images, small_image, small_index, wait_until,
 };
 use reqwest::Method;
@@ -199,7 +199,7 @@ async fn restored_image(in_s3: bool) {
     let backup = registry.cluster.scratch.path().join("backup");
     let place = backup.to_str().expect("a test's path is UTF-8");
     let create = ["backup", "create", "--without-packages", "--to", place];
-    registry.cluster.command(&create).await;
+    registry.cluster.cli(&create).ok().await;
     let manifest = format!("manifests/{}", content.digest());
     image.delete(&manifest).await.expect_status(202);
     for bytes in content.blobs.iter().chain([&content.manifest]) {
@@ -210,10 +210,7 @@ async fn restored_image(in_s3: bool) {
     node.stop().await;
     node.wipe();
     let restore = ["restore", "--from", place, "--take-over-store", "--config"];
-    let mut command = tokio::process::Command::new(cratekeeper());
-    let restoring = command.args(restore).arg(node.config()).kill_on_drop(true);
-    let restored = restoring.output().await.expect("the binary starts");
-    assert!(restored.status.success(), "{restored:?}");
+    Cli::new(&restore).arg(node.config()).ok().await;
     node.start_and_wait().await;
 
     image.get("manifests/1").await.expect_status(500);

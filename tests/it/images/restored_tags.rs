@@ -20,7 +20,7 @@ async fn removed_images_can_be_restored_for_a_day() {
     image.push("wanted", &wanted).await;
     image.push("forgotten", &forgotten).await;
     // This also removes the platforms.
-    cluster.command(&["package", "remove", ID, "wanted"]).await;
+    cluster.cli(&["package", "remove", ID, "wanted"]).ok().await;
     // This keeps them, as `skopeo delete` does.
     let manifest = format!("manifests/{}", forgotten.digest());
     image.delete(&manifest).await.expect_status(202);

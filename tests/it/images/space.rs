@@ -98,7 +98,7 @@ async fn a_backup_from_before_a_sweep_restores_all_images() {
     let place = registry.cluster.scratch.path().join("backup");
     let place = place.to_str().expect("a test's path is UTF-8");
     let create = ["backup", "create", "--to", place];
-    registry.cluster.command(&create).await;
+    registry.cluster.cli(&create).ok().await;
     remove(&image, &content).await;
     registry.sweep_after(26 * HOUR).await;
     registry.sweep_after(26 * HOUR + 5 * DAY).await;

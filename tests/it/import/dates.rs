@@ -3,7 +3,6 @@
 use cratekeeper_tests::{Client, Setup, Upstream, wait_until};
 
 use super::{add, import_all};
-use crate::backups::run;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn imported_versions_keep_their_dates() {
@@ -29,7 +28,7 @@ async fn imported_versions_keep_their_dates() {
 
     let place = cluster.scratch.path().join("backup");
     let place = place.to_str().expect("a test's path is UTF-8");
-    cluster.command(&["backup", "create", "--to", place]).await;
+    cluster.cli("backup create --to").arg(place).ok().await;
     for node in &mut cluster.nodes {
         node.kill();
         node.wipe();
@@ -37,8 +36,7 @@ async fn imported_versions_keep_their_dates() {
     let config = cluster.nodes[0].config().to_owned();
     let config = config.to_str().expect("a test's path is UTF-8");
     let restore = ["restore", "--from", place, "--config", config, "--take-over-store"];
-    let restored = run(&cluster, &restore).await;
-    assert!(restored.success, "{}", restored.stderr);
+    cluster.cli(&restore).ok().await;
     cluster.nodes[0].start_and_wait().await;
     let admin = cluster.admin();
     wait_until("the index is there", async || !admin.index_lines("anvils").await.is_empty()).await;

@@ -25,7 +25,7 @@ async fn nexus(repositories: &[(&str, Format)]) -> RecordedRegistry {
 
 async fn start(namespace: &str) -> Cluster {
     let cluster = serving_all_formats(1).start().await;
-    cluster.command(&["namespace", "claim", namespace]).await;
+    cluster.cli("namespace claim").arg(namespace).ok().await;
     cluster
 }
 

@@ -25,7 +25,7 @@ async fn many_names_can_be_claimed_before_an_upstream_learns_them() {
         "\n  cratekeeper namespace claim npm:shop-204\n",
         "`cratekeeper namespace claim 'npm:shop-*'` would replace 105 of these claims",
     ]);
-    stage.cluster.command(&["namespace", "claim", "npm:shop-*"]).await;
+    stage.cluster.cli("namespace claim npm:shop-*").ok().await;
     stage.import(&["--dry-run"]).await.says(&["105 would be copied, 1 lost there\n"]);
     assert!(!public.has_seen("shop"), "a private name has reached the upstream");
 }

@@ -32,14 +32,14 @@ async fn python_namesakes_are_taken(cluster: &Cluster, bob: &Client) {
             bob.publish(&Wheel::new(name, version)).await.expect_ok(name);
         }
     }
-    cluster.command(&["owner", "add", "pypi:acme-shared", "alice"]).await;
+    cluster.cli("owner add pypi:acme-shared alice").ok().await;
 
     let first = import(cluster, &old, &OWNER).await;
     assert_eq!(problems(&first), ["taken pypi:acme-pay", "taken pypi:acme-shared"]);
     let reason = first["problems"][0]["reason"].to_string();
     assert!(reason.contains("belongs to bob") && reason.contains("99.0"), "{reason}");
 
-    cluster.command(&["owner", "remove", "pypi:acme-shared", "bob"]).await;
+    cluster.cli("owner remove pypi:acme-shared bob").ok().await;
     let second = import(cluster, &old, &OWNER).await;
     assert_eq!(problems(&second), ["taken pypi:acme-pay"]);
 }
@@ -57,6 +57,6 @@ async fn crate_namesakes_are_refused(cluster: &Cluster, bob: &Client) {
     assert!(!refused.success, "{}", refused.stdout);
     refused.says(&["refused  pay 1.0.0", "99.0.0", "owner remove pay bob"]);
 
-    cluster.command(&["owner", "remove", "pay", "bob"]).await;
+    cluster.cli("owner remove pay bob").ok().await;
     succeeded(importing().await).says(&["keeps the version 99.0.0"]);
 }

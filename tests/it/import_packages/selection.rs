@@ -95,7 +95,7 @@ async fn forks_of_public_packages_are_reported() {
         .set("upstream.go", public.go.settings())
         .set("upstream.gems", public.gems.settings());
     let cluster = setup.start().await;
-    cluster.command(&["namespace", "claim", "npm:@acme"]).await;
+    cluster.cli("namespace claim npm:@acme").ok().await;
 
     let first = import(&cluster, &old, &[]).await;
     let forks = [
@@ -127,7 +127,7 @@ async fn forks_of_public_packages_are_reported() {
     // The commands in the report take exactly these names. That of a failed comparison is not among them.
     for claim in first["claims"].as_array().expect("a list") {
         let words = claim.as_str().expect("a text").split(' ').skip(1);
-        cluster.command(&Vec::from_iter(words)).await;
+        cluster.cli(&Vec::from_iter(words)).ok().await;
     }
     let second = import(&cluster, &old, &[]).await;
     assert_eq!(problems(&second), unclaimed[1..], "{second:#}");
@@ -152,7 +152,7 @@ async fn the_first_repository_wins_and_versions_can_grow() {
     let yanked = old.add_wheel("builds", &Wheel::new("acme-kit", "0.9"));
     old.change("builds", &yanked, |file| file.yanked = Some("it leaks"));
     let cluster = serving_all_formats(1).start().await;
-    cluster.command(&["namespace", "claim", "pypi:acme-*"]).await;
+    cluster.cli("namespace claim pypi:acme-*").ok().await;
 
     let order = ["--repository", "releases", "--repository", "builds"];
     let first = import(&cluster, &old, &order).await;
@@ -192,7 +192,7 @@ async fn without_an_upstream_only_our_names_are_copied() {
         stage.old.add(&package);
     }
     // Anyone could have taken this name before the import.
-    cluster.command(&["namespace", "claim", "npm:@shop"]).await;
+    cluster.cli("namespace claim npm:@shop").ok().await;
     cluster.admin().publish(&cart("9.0.0")).await.expect_ok("a publish");
 
     let first = stage.import(&[]).await;
@@ -204,7 +204,7 @@ async fn without_an_upstream_only_our_names_are_copied() {
     ]);
     assert_eq!(column(&package(cluster, "npm:@shop/cart").await, "version"), ["9.0.0"]);
 
-    cluster.command(&["namespace", "claim", "npm:jsontools"]).await;
+    cluster.cli("namespace claim npm:jsontools").ok().await;
     stage.import(&["--owner", "admin"]).await.says(&[
         "4 here with the same checksum, 1 difference, 1 similar\n",
         "the tag `latest` names 9.0.0 here",

@@ -16,8 +16,8 @@ impl NpmStage {
 
     /// Imports ask for these names. The team `web` owns the scope `@acme`.
     pub(super) async fn with(cluster: Cluster, names: &[&str]) -> NpmStage {
-        cluster.command(&["team", "create", "web"]).await;
-        cluster.command(&["namespace", "claim", "npm:@acme", "--team", "web"]).await;
+        cluster.cli("team create web").ok().await;
+        cluster.cli("namespace claim npm:@acme --team web").ok().await;
         write(&cluster, "names", &names.join("\n"));
         let old = NpmUpstream::start().await;
         NpmStage { cluster, old }
@@ -43,10 +43,14 @@ pub(crate) fn write(cluster: &Cluster, name: &str, content: &str) {
 }
 
 pub(crate) fn command(cluster: &Cluster, arguments: &[&str]) -> Command {
-    let (mut command, directory) = (cluster.tool(&["import"]), cluster.scratch.path());
+    let directory = cluster.scratch.path();
     // A killed import cannot delete its temporary files.
-    command.args(arguments).current_dir(directory).env("TMPDIR", directory);
-    command
+    cluster
+        .faulty_cli("import")
+        .args(arguments)
+        .current_dir(directory)
+        .env("TMPDIR", directory)
+        .into_command()
 }
 
 pub(crate) async fn run(mut command: Command) -> Outcome {

@@ -81,9 +81,12 @@ impl Stage {
     }
 
     pub(crate) async fn run(&self, arguments: &[&str]) -> Outcome {
-        let mut command = self.cluster.tool(&[&["import"], arguments].concat());
-        let output = command.current_dir(self.cluster.scratch.path()).output();
-        output.await.expect("the binary starts").into()
+        self.cluster
+            .faulty_cli("import")
+            .args(arguments)
+            .current_dir(self.cluster.scratch.path())
+            .run()
+            .await
     }
 
     pub(crate) async fn import(&self, options: &[&str]) -> Report {

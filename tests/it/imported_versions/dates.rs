@@ -8,7 +8,6 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{Old, package, pom, text};
-use crate::packages::rebuild;
 
 const UI: &str = "npm:@acme/ui";
 
@@ -109,7 +108,7 @@ async fn the_api_and_pages_show_the_origin(cluster: &Cluster) {
         let page = visitor.get(&path).await.expect_ok(&path).text();
         assert!(page.contains(part), "{page}");
     }
-    let shown = cluster.command(&["package", "show", UI]).await;
+    let shown = cluster.cli("package show").arg(UI).ok().await;
     assert!(shown.contains(r#"imported: "<b>admin</b>""#), "{shown}");
 }
 
@@ -170,10 +169,10 @@ async fn a_backup_keeps_everything(cluster: &mut Cluster) {
     let before = everything(&admin).await;
     let directory = cluster.scratch.path().join("backup");
     let place = directory.to_str().expect("a test's path is UTF-8");
-    let created = cluster.command(&["backup", "create", "--to", place]).await;
+    let created = cluster.cli("backup create --to").arg(place).ok().await;
     assert!(created.contains(" 0 missing"), "{created}");
     cluster.nodes[0].stop().await;
-    rebuild(&cluster.nodes[0].directory).await;
+    cluster.nodes[0].verify_derived_data("a rebuild").await;
     cluster.lose_and_restore(place).await;
     cluster.nodes[0].start_and_wait().await;
     assert!(everything(&admin).await == before, "a restore has lost some");

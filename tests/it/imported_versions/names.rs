@@ -22,7 +22,7 @@ async fn an_import_accepts_old_names_but_takes_no_public_ones() {
     cluster.nodes[0].stop().await;
     cluster.nodes[0].set("upstream.npm", upstream.settings());
     cluster.nodes[0].start_and_wait().await;
-    cluster.command(&["namespace", "require"]).await;
+    cluster.cli("namespace require").ok().await;
     // No package has this name in lowercase letters.
     upstream.add(&NpmPackage::new("OldTool", "9.0.0"));
     let document = text(&admin, "/npm/OldTool").await;
@@ -54,7 +54,7 @@ async fn teams_own_what_is_in_their_namespace(cluster: &Cluster) {
     let alice = admin.publisher("alice").await;
     admin.put_json("/api/v1/teams/web", &json!({})).await.expect_ok("a team");
     let claim = ["namespace", "claim", "npm:@acme/*", "--team", "web"];
-    cluster.command(&claim).await;
+    cluster.cli(&claim).ok().await;
     let readers = json!({"readers": ["team:web"]});
     let limit = "/api/v1/limits/npm:@acme%2F*";
     admin.put_json(limit, &readers).await.expect_ok("a limit");
@@ -90,7 +90,7 @@ async fn public_names_need_a_claim(cluster: &Cluster) {
     fork.must_be_refused(&admin, 403, command).await;
     let asked = name(&admin, &fork.id).await;
     assert_eq!([&asked["claim"], &asked["upstream"]], [&fork.id, "npm"]);
-    cluster.command(&["namespace", "claim", &fork.id]).await;
+    cluster.cli("namespace claim").arg(&fork.id).ok().await;
     fork.import(&admin).await;
 
     let policy = json!({"rule": [{"name": "old", "deny": {"package": "npm:JSONStream"}}]});
@@ -98,7 +98,7 @@ async fn public_names_need_a_claim(cluster: &Cluster) {
     must_be_refusal(&refused, 400, "in lowercase letters");
 
     let give_back = ["namespace", "claim", "npm:@types/*", "--public"];
-    cluster.command(&give_back).await;
+    cluster.cli(&give_back).ok().await;
     let types = Old::npm("@types/node", "1.0.0");
     types.must_be_refused(&admin, 403, "public registry").await;
     assert_eq!(name(&admin, &types.id).await["claim"], types.id);

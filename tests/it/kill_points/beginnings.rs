@@ -50,8 +50,8 @@ async fn founding_rebuild_and_restore_survive_a_crash_at_any_point() {
         assert_nothing_lost(&cluster, &acknowledged).await;
         cluster.nodes[0].stop().await;
     }
-    run(&cluster.nodes[0], &rebuild).await;
-    run(&cluster.nodes[0], &[&rebuild[..], &["--verify"]].concat()).await;
+    cluster.nodes[0].faulty_cli(&rebuild).ok().await;
+    cluster.nodes[0].faulty_cli(&[&rebuild[..], &["--verify"]].concat()).ok().await;
     cluster.nodes[0].start_and_wait().await;
     let now = cluster.one_history().await;
     assert_eq!(now[..history.len()], history);
@@ -75,8 +75,8 @@ async fn restore(cluster: &mut Cluster) {
     let create = [&create[..], &["--data-dir", &directory]].concat();
     let interrupted = async || {
         run_to(node, COPIED, &create).await;
-        run(node, &create).await;
-        run(node, &["backup", "verify", &backup]).await;
+        node.faulty_cli(&create).ok().await;
+        node.faulty_cli(&["backup", "verify", &backup]).ok().await;
     };
     interrupted().await;
     // As if someone had moved the backup without them. Its manifest still lists them.
@@ -90,7 +90,7 @@ async fn restore(cluster: &mut Cluster) {
     for point in [&[COPIED][..], RESTORING].concat() {
         run_to(node, point, &restore).await;
     }
-    run(node, &restore).await;
+    node.faulty_cli(&restore).ok().await;
     node.start_and_wait().await;
 }
 
@@ -106,19 +106,10 @@ async fn go_on(cluster: &mut Cluster, name: &str, when: &str) {
 /// Runs a command that exits at `point`.
 async fn run_to(node: &Node, point: &str, arguments: &[&str]) {
     node.abort_at(point).await;
-    let output = node.tool(arguments).output().await;
-    let output = output.expect("it starts");
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    let said = node.faulty_cli(arguments).run().await.stderr;
     assert!(
         said.contains(&format!("faults: aborted at `{point}`")),
         "{arguments:?} was to end at `{point}`: {said}"
     );
     node.disarm().await;
-}
-
-async fn run(node: &Node, arguments: &[&str]) {
-    let output = node.tool(arguments).output().await;
-    let output = output.expect("it starts");
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(output.status.success(), "{arguments:?}: {said}");
 }

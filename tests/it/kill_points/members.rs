@@ -158,7 +158,7 @@ async fn leave(cluster: &mut Cluster) {
     let [point] = LEAVING else { return };
     let leader = cluster.leader().await;
     if leader == 3 {
-        cluster.command(&["cluster", "transfer-leader"]).await;
+        cluster.cli("cluster transfer-leader").ok().await;
     }
     let leader = cluster.leader().await;
     let members = cluster.admin_at(leader).cluster().await["members"].clone();
@@ -167,7 +167,7 @@ async fn leave(cluster: &mut Cluster) {
     let node = named.expect("it is a member")["node"].as_u64();
     let node = node.expect("an id").to_string();
     cluster.nodes[3].abort_at(point).await;
-    cluster.command(&["cluster", "remove", &node]).await;
+    cluster.cli("cluster remove").arg(&node).ok().await;
     ends_at(&mut cluster.nodes[3], point).await;
     // The record is missing, so the node has to find out about its removal again.
     cluster.nodes[3].start();

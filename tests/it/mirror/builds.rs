@@ -39,10 +39,10 @@ async fn a_project_builds_through_a_mirror_with_a_token() {
 async fn the_command_line_shows_the_mirror(cluster: &Cluster) {
     let file = cluster.nodes[0].config().display().to_string();
     let check = ["config", "check", "--online", "--config", &file];
-    let checked = cluster.command(&check).await;
+    let checked = cluster.cli(&check).ok().await;
     let expected = "upstream.crates-io: it answers";
     assert!(checked.contains(expected), "{checked}");
-    let mirrors = cluster.command(&["upstream", "list"]).await;
+    let mirrors = cluster.cli("upstream list").ok().await;
     let index = format!("sparse+{}/upstream/crates-io/index/", cluster.public_url);
     assert!(mirrors.contains(&index), "{mirrors}");
 }

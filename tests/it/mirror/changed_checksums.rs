@@ -32,7 +32,7 @@ async fn a_checksum_changes_only_after_accept() {
     assert_eq!(event["content"]["received"], received.to_string());
 
     let accept = ["upstream", "accept", "crates-io/changed-crate@1.0.0"];
-    let accepted = cluster.command(&accept).await;
+    let accepted = cluster.cli(&accept).ok().await;
     let expected = format!("now has the checksum {received} instead of {kept}");
     assert!(accepted.contains(&expected), "{accepted}");
     assert_eq!(checked_file(&client, name).await, upstream.file(name));
@@ -56,6 +56,6 @@ async fn a_refused_replacement_names_the_command_that_accepts_it() {
     let mirrored = "crates-io/replaced-crate@1.0.0";
     let command = format!("cratekeeper upstream accept {mirrored}");
     assert!(refused.detail().contains(&command), "{}", refused.text());
-    let explained = cluster.command(&["policy", "explain", mirrored]).await;
+    let explained = cluster.cli("policy explain").arg(mirrored).ok().await;
     assert!(explained.contains(&command), "{explained}");
 }

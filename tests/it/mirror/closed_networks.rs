@@ -52,7 +52,7 @@ impl Networks {
         let options = ["--after", &number, "--to", path_text(&bundle)];
         let command = ["upstream", "export", "--output", "json"];
         let command = [&command[..], &options].concat();
-        let exported = self.open.command(&command).await;
+        let exported = self.open.cli(&command).ok().await;
         let exported: Value = serde_json::from_str(&exported).expect("JSON");
         let until = exported["until"].as_u64().expect("a sequence");
         (bundle, until)
@@ -60,13 +60,13 @@ impl Networks {
 
     async fn import(&self, bundle: &Path) -> String {
         let command = ["upstream", "import", path_text(bundle)];
-        self.closed.command(&command).await
+        self.closed.cli(&command).ok().await
     }
 
     async fn refused_import(&self, bundle: &Path) -> String {
         let before = self.closed.admin().sequence().await;
         let command = ["upstream", "import", path_text(bundle)];
-        let refused = self.closed.refused_command(&command).await;
+        let refused = self.closed.cli(&command).fails().await;
         let after = self.closed.admin().sequence().await;
         assert_eq!(after, before, "a refused import has changed something");
         refused
@@ -84,7 +84,7 @@ async fn a_bundle_updates_a_closed_network() {
     networks.mirror("1.0.0").await;
     let (first, until) = networks.export(0).await;
     networks.import(&first).await;
-    let policy = closed.command(&["policy", "show"]).await;
+    let policy = closed.cli("policy show").ok().await;
     assert!(policy.contains("no bad ones"), "{policy}");
 
     let cargo = cargo_with_mirror(closed, "closed", &closed.public_url);
@@ -119,7 +119,7 @@ async fn one_import_reports_all_conflicts_of_names() {
     networks.mirror("1.0.0").await;
     let (bundle, _) = networks.export(0).await;
     let command = ["upstream", "import", path_text(&bundle)];
-    let refused = networks.closed.refused_command(&command).await;
+    let refused = networks.closed.cli(&command).fails().await;
     for name in [NAME, copy] {
         let other = closed.get(&mirrored_crate_path(name, "1.0.0")).await;
         other.expect_ok("a crate without a conflict");
@@ -127,8 +127,7 @@ async fn one_import_reports_all_conflicts_of_names() {
 
     let (_, advice) = refused.split_once("run `cratekeeper ").expect("advice");
     let (advice, _) = advice.split_once('`').expect("the end of the command");
-    let allow: Vec<&str> = advice.split(' ').collect();
-    networks.closed.command(&allow).await;
+    networks.closed.cli(advice).ok().await;
     networks.import(&bundle).await;
     for name in names {
         let path = mirrored_crate_path(name, "1.0.0");
@@ -157,7 +156,7 @@ async fn a_bundle_of_another_history_replaces_no_checksum() {
 
     let version = format!("crates-io/{NAME}@1.0.0");
     let accept = ["upstream", "accept", &version];
-    networks.closed.command(&accept).await;
+    networks.closed.cli(&accept).ok().await;
     networks.import(&bundle).await;
     let path = mirrored_crate_path(NAME, "1.0.0");
     let accepted = client.get(&path).await.expect_ok("the new tarball");

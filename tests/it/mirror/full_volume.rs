@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use cratekeeper_tests::lab::SmallDisk;
 use cratekeeper_tests::{
-    Cluster, ImageContent, ImageUpstream, Outcome, Package, PypiUpstream, PythonFile, Reply,
-    S3Server, Scratch, Setup, Upstream, Wheel, mirrored_crate_path, wait_until,
+    Cluster, ImageContent, ImageUpstream, Package, PypiUpstream, PythonFile, Reply, S3Server,
+    Scratch, Setup, Upstream, Wheel, mirrored_crate_path, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
@@ -49,8 +49,7 @@ pub(crate) async fn copies_leave_free_space(setup: Setup, scratch: Scratch) {
     registry.deliver_a_crate_without_a_copy().await;
     registry.assert_works().await;
 
-    let listing = cluster.tool(&["upstream", "list"]).output().await;
-    let warnings = Outcome::from(listing.expect("the binary starts")).stderr;
+    let warnings = cluster.faulty_cli("upstream list").run().await.stderr;
     assert!(warnings.contains("`crates-io` is full"), "{warnings}");
     assert!(node.said().contains("enlarge the volume"));
 

@@ -54,7 +54,7 @@ async fn offline_mode_selects_stored_versions() {
     let private = client.get(&mirrored_index_path("own-crate")).await;
     let reason = "own-crate is private here";
     assert!(private.detail().contains(reason), "{}", private.text());
-    let mirrors = cluster.command(&["upstream", "list"]).await;
+    let mirrors = cluster.cli("upstream list").ok().await;
     assert!(mirrors.contains("offline"), "{mirrors}");
     assert_eq!(upstream.requests().len(), requests);
 }

@@ -19,11 +19,11 @@ async fn an_interrupted_prefetch_can_run_again() {
     let command: Vec<&str> = command.iter().map(String::as_str).collect();
 
     upstream.reply("/crates/late-crate/", Reply::status(500));
-    let refused = cluster.refused_command(&command).await;
+    let refused = cluster.cli(&command).fails().await;
     let reason = "crates-io/late-crate@1.0.0: cannot get late-crate 1.0.0 from crates-io";
     assert!(refused.contains(reason), "{refused}");
     upstream.recover();
-    let stored = cluster.command(&command).await;
+    let stored = cluster.cli(&command).ok().await;
     assert!(stored.contains("stored tarballs: 3 of 3"), "{stored}");
     let requests = upstream.requests();
     let first = |path: &str| path.starts_with("/crates/first-crate/");

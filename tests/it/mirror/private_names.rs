@@ -35,7 +35,7 @@ async fn private_names_are_never_sent_upstream() {
     let refused = cargo.refused(&project, &["generate-lockfile"]).await;
     refused.says(&["got 403", "acme-core is private here"]);
     // People also search for such names, and for public ones that no build has used yet.
-    cluster.command(&["namespace", "claim", "web-*"]).await;
+    cluster.cli("namespace claim web-*").ok().await;
     for name in ["acme-core", "our-tools", "web-kit", "public-crate"] {
         let searched = client.get(&format!("/search?q={name}")).await;
         let offers_it = searched.text().contains(&format!("cargo add {name}"));
@@ -50,7 +50,7 @@ async fn private_names_are_never_sent_upstream() {
 
     let reason = ["--reason", "this one is public"];
     let allow = [&["policy", "allow", "crates-io/acme-core"][..], &reason].concat();
-    cluster.command(&allow).await;
+    cluster.cli(&allow).ok().await;
     cargo.ok(&project, &["generate-lockfile"]).await;
     a_crate_that_is_published_during_the_question_stays_private(&client, &upstream).await;
     an_exception_for_all_names_releases_only_copies(&cluster, &upstream).await;
@@ -95,13 +95,13 @@ async fn an_exception_for_all_names_releases_only_copies(cluster: &Cluster, upst
     assert_eq!([status(&copy.name).await, status(&fork.name).await], [403; 2]);
     assert_eq!(upstream.file_requests(&copy.name), 0);
     let explain = ["policy", "explain", "crates-io/copied-crate@1.0.0"];
-    let explained = cluster.refused_command(&explain).await;
+    let explained = cluster.cli(&explain).fails().await;
     let reason = "copied-crate is private here";
     assert!(explained.contains(reason), "{explained}");
 
     let allow = ["policy", "allow", "crates-io/*", "--rule", "private_names"];
     let allow = [&allow[..], &["--reason", "copies"]].concat();
-    cluster.command(&allow).await;
+    cluster.cli(&allow).ok().await;
     assert_eq!([status(&copy.name).await, status(&fork.name).await], [200, 403]);
     assert_eq!(status("acme-tools").await, 403);
     assert_eq!(upstream.file_requests("acme-tools"), 0);
@@ -134,7 +134,7 @@ async fn a_new_private_crate_takes_no_crate_away_from_clients() {
 
     cluster.apply_policy("private_names = [\"known-crate\"]\nrule = []", &[]).await;
     let explain = ["policy", "explain", "crates-io/known-crate@1.0.0"];
-    let explained = cluster.command(&explain).await;
+    let explained = cluster.cli(&explain).ok().await;
     let reason = "the rule \"private_names\" refuses it";
     assert!(explained.contains(reason), "{explained}");
 }
@@ -180,12 +180,12 @@ async fn hidden_crates_look_like_missing_ones_of_the_upstream() {
     // With this exception, the upstream gets all names, but the client still must not notice that the crate exists here.
     let allow = ["policy", "allow", "crates-io/*", "--rule", "private_names"];
     let allow = [&allow[..], &["--reason", "copies"]].concat();
-    cluster.command(&allow).await;
+    cluster.cli(&allow).ok().await;
     upstream.add(&Package::new("secret-plan", "9.0.0"));
     are_alike("secret-plan", "vacant-plan", 404).await;
 
     let allow = ["policy", "allow", "crates-io/secret-key", "--reason", "a fork"];
-    cluster.command(&allow).await;
+    cluster.cli(&allow).ok().await;
     no_index_opens_private_tarballs(&bob, &upstream, &secret).await;
     public_pages_do_not_lead_to_private_copies(&cluster, &bob, &upstream).await;
 }

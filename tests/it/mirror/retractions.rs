@@ -75,13 +75,12 @@ async fn cargo_explains_the_removal(cluster: &Cluster) {
     // The advice works, unlike an exception for another reason.
     let version = "crates-io/removed-crate@1.1.0";
     let allow = ["policy", "allow", version, "--reason", "its license is fine"];
-    cluster.command(&allow).await;
+    cluster.cli(&allow).ok().await;
     cargo.refused(&project, &fetch).await;
     let (_, command) = message.split_once("run cratekeeper ").expect("there is a command");
-    let command: Vec<&str> = command.split(' ').collect();
-    cluster.command(&command).await;
+    cluster.cli(command).ok().await;
     cargo.ok(&project, &fetch).await;
-    cluster.command(&["policy", "disallow", version]).await;
+    cluster.cli("policy disallow").arg(version).ok().await;
     cargo.ok(&project, &["update", "-p", NAME]).await;
     cargo.ok(&project, &fetch).await;
 }

@@ -140,7 +140,7 @@ async fn locked_versions_build_unless_they_are_denied(cluster: &Cluster, upstrea
 /// The refusal contains the command that allows exactly this version.
 async fn an_exception_outlives_the_next_policy(cluster: &Cluster) {
     let version = "crates-io/deny-version@1.1.0";
-    let explained = cluster.command(&["policy", "explain", version]).await;
+    let explained = cluster.cli("policy explain").arg(version).ok().await;
     let expected = "the rule \"deny-version\" refuses it";
     assert!(explained.contains(expected), "{explained}");
     let path = mirrored_crate_path("deny-version", "1.1.0");
@@ -149,7 +149,7 @@ async fn an_exception_outlives_the_next_policy(cluster: &Cluster) {
     let (advice, _) = rest.split_once(". Ask alice.").expect("a contact");
     assert!(explained.contains(advice), "{explained}");
     let allow: Vec<&str> = advice.split(' ').collect();
-    cluster.command(&[&allow[..], &["--for", "30d"]].concat()).await;
+    cluster.cli(&[&allow[..], &["--for", "30d"]].concat()).ok().await;
     let client = cluster.admin();
     client.get(&path).await.expect_ok("the exception");
     client.get(&mirrored_crate_path("deny-version", "1.2.0")).await.expect_status(403);
@@ -158,15 +158,15 @@ async fn an_exception_outlives_the_next_policy(cluster: &Cluster) {
     let differences = cluster.apply_policy("rule = []", &[]).await;
     assert_eq!(differences, tried, "a dry run differs, or has changed something");
     assert!(tried.contains("removed rule: hide-young"), "{tried}");
-    let shown = cluster.command(&["policy", "show"]).await;
+    let shown = cluster.cli("policy show").ok().await;
     let expected = format!("# exception: {{ name = \"{version}: deny-version\"");
     assert!(shown.contains(&expected), "{shown}");
 
     let disallow = ["policy", "disallow", version];
-    cluster.command(&disallow).await;
-    let shown = cluster.command(&["policy", "show"]).await;
+    cluster.cli(&disallow).ok().await;
+    let shown = cluster.cli("policy show").ok().await;
     assert!(!shown.contains("exception"), "{shown}");
-    let refused = cluster.refused_command(&disallow).await;
+    let refused = cluster.cli(&disallow).fails().await;
     assert!(refused.contains("there is no such exception"), "{refused}");
 }
 

@@ -118,7 +118,7 @@ async fn apt_crane_and_prefetch_wait_for_a_slow_upstream() {
         user.ok("/usr/lib/apt/apt-helper -o Acquire::Retries=3 -o Acquire::http::Proxy=DIRECT \
             download-file http://token:$TOKEN@$HOST/upstream/debian/pool/pad_1.0.orig.bin $HOME/pad; grep content pad"),
         user.ok("crane auth login $HOST -u token -p $TOKEN; crane pull $HOST/hub/shop/pad:1 pad.tar"),
-        cluster.command(&prefetch),
+        cluster.cli(&prefetch).ok(),
     );
     assert_eq!((hub.blob_requests(&digest_of(layer)), crates.tarball_requests()), (1, 1));
 }

@@ -31,7 +31,7 @@ async fn a_full_mirror_delivers_tarballs_without_storing_them() {
     let lock = locked_project(&cargo, &second).join("Cargo.lock");
     let lock = lock.display().to_string();
     let prefetch = ["upstream", "prefetch", &lock];
-    let refused = cluster.refused_command(&prefetch).await;
+    let refused = cluster.cli(&prefetch).fails().await;
     let reason = "the mirror is full; raise its `stored_bytes_max`";
     assert!(refused.contains(reason), "{refused}");
 }

@@ -41,7 +41,7 @@ async fn first_uses_survive_a_crash() {
     cluster.wait_voters(3).await;
 
     let version = "crates-io/used-crate@1.0.0";
-    let users = cluster.command(&["upstream", "users", version]).await;
+    let users = cluster.cli("upstream users").arg(version).ok().await;
     assert!(users.contains("\nalice "), "{users}");
     // Other accounts see only that it is used.
     let path = "/api/v1/upstreams/crates-io/crates/used-crate/1.0.0";

@@ -24,7 +24,7 @@ async fn young_versions_are_hidden_but_locked_ones_build() {
     let locked = locked_project(&cargo, &young);
     cargo.ok(&locked, &["build", "--locked"]).await;
     let explain = ["policy", "explain", "crates-io/young-crate@1.1.0"];
-    let explained = cluster.command(&explain).await;
+    let explained = cluster.cli(&explain).ok().await;
     let expected = "by the rule \"a day old\": builds use it only if their lock file contains it";
     assert!(explained.contains(expected), "{explained}");
 

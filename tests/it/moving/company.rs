@@ -73,9 +73,12 @@ impl Company {
         };
         fs::write(&token_file, token).expect("the test's directory is writable");
         let source = self.plan.source.replace("OLD", self.old.url());
-        let mut command = self.cluster.tool(&["import", &source]);
-        command.arg("--from-token-file").arg(token_file).args(arguments);
-        command.output().await.expect("the binary starts").into()
+        self.cluster
+            .faulty_cli(&["import", &source, "--from-token-file"])
+            .arg(token_file)
+            .args(arguments)
+            .run()
+            .await
     }
 
     /// Runs `--check` with all lock files.
@@ -99,7 +102,7 @@ impl Company {
             .filter_map(|line| line.strip_prefix("  cratekeeper namespace claim "));
         let names: Vec<&str> = claims.collect();
         assert!(!report.success && !names.is_empty(), "{}{}", report.stdout, report.stderr);
-        self.cluster.command(&[&["namespace", "claim"], &names[..]].concat()).await;
+        self.cluster.cli(&[&["namespace", "claim"], &names[..]].concat()).ok().await;
         names.into_iter().map(str::to_owned).collect()
     }
 

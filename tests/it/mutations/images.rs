@@ -135,7 +135,7 @@ async fn days_pass(stage: Stage) {
     let place = registry.cluster.scratch.path().join("backup");
     let place = place.to_str().expect("a test's path is UTF-8");
     let create = ["backup", "create", "--to", place];
-    registry.cluster.command(&create).await;
+    registry.cluster.cli(&create).ok().await;
     let path = format!("manifests/{}", content.digest());
     image.delete(&path).await.expect_status(202);
     registry.sweep_after(52 * HOUR).await;

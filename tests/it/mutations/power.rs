@@ -50,7 +50,7 @@ async fn power_cuts(stage: Stage) {
     let workload = Workload::start(&publisher, 4);
     for _ in 0..2 {
         workload.progress(60).await;
-        cluster.command(&["cluster", "snapshot"]).await;
+        cluster.cli("cluster snapshot").ok().await;
         cluster.nodes[0].cut_power();
         let said_before = cluster.nodes[0].said().len();
         cluster.nodes[0].start_and_wait().await;

@@ -75,7 +75,7 @@ async fn python_files_are_listed_as_in_the_old_index() {
 async fn a_refused_source_archive_does_not_keep_out_its_wheel() {
     let registry = Registry::start().await;
     let cluster = &registry.cluster;
-    cluster.command(&["namespace", "claim", ID]).await;
+    cluster.cli("namespace claim").arg(ID).ok().await;
     let wheel = Wheel::new("acme-kit", "1.0");
     let with_environment = Tar::new().entry(b'2', b"kit/venv/bin/python", "/usr/bin/python3", b"");
     let files = [

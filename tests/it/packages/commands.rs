@@ -8,24 +8,18 @@ use serde_json::{Value, json};
 
 use super::names::{in_each_format, trusting};
 
-/// Runs a command whose arguments contain no spaces, and returns its output.
-async fn run(cluster: &Cluster, line: &str) -> String {
-    cluster.command(&line.split(' ').collect::<Vec<_>>()).await
-}
-
 async fn assert_prints(cluster: &Cluster, line: &str, part: &str) {
-    let said = run(cluster, line).await;
+    let said = cluster.cli(line).ok().await;
     assert!(said.contains(part), "{line}: no `{part}` in {said}");
 }
 
 async fn assert_refused(cluster: &Cluster, line: &str, part: &str) {
-    let arguments: Vec<&str> = line.split(' ').collect();
-    let said = cluster.refused_command(&arguments).await;
+    let said = cluster.cli(line).fails().await;
     assert!(said.contains(part), "{line}: no `{part}` in {said}");
 }
 
 async fn state(cluster: &Cluster, id: &str, version: &str) -> Value {
-    let said = run(cluster, &format!("package show {id} {version} --output json")).await;
+    let said = cluster.cli(&format!("package show {id} {version} --output json")).ok().await;
     let package: Value = serde_json::from_str(&said).expect("JSON");
     package["versions"][0]["state"].clone()
 }
@@ -100,7 +94,7 @@ async fn change_version(cluster: &Cluster, id: &str, version: &str) {
     ] {
         // The crate has the same name as the Python package.
         let option = if command == "remove" && !id.contains(':') { " --crate" } else { "" };
-        let said = run(cluster, &format!("package {command} {id} {version}{option}")).await;
+        let said = cluster.cli(&format!("package {command} {id} {version}{option}")).ok().await;
         assert_eq!(said, format!("{done} {id} {version}\n"));
         assert_eq!(state(cluster, id, version).await, expected, "{id}");
     }
@@ -128,9 +122,9 @@ async fn the_history_of_a_crate_describes_every_event() {
         "owner remove anvils bob",
         "package remove anvils 1.0.0 --message secret",
     ] {
-        run(&cluster, line).await;
+        cluster.cli(line).ok().await;
     }
-    let history = run(&cluster, "package history anvils").await;
+    let history = cluster.cli("package history anvils").ok().await;
     let without_time = |row: &str| row.split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
     let rows: Vec<String> = history.lines().map(without_time).collect();
     let expected = [
@@ -172,13 +166,13 @@ async fn a_forgotten_format_removes_no_crate() {
     ] {
         assert_refused(&cluster, line, advice).await;
     }
-    run(&cluster, "package prune image:platform/* --keep 0").await;
+    cluster.cli("package prune image:platform/* --keep 0").ok().await;
     assert_eq!(state(&cluster, "shop", "1.0.0").await, "usable");
 
     let partly = "package unyank shop 1.0.0 9.9.9";
     assert_refused(&cluster, partly, "unyanked shop 1.0.0").await;
 
-    run(&cluster, "package remove shop 1.0.0 --crate").await;
+    cluster.cli("package remove shop 1.0.0 --crate").ok().await;
     assert_eq!(state(&cluster, "shop", "1.0.0").await, "removed");
     assert_eq!(admin.image("shop").tags(None).await, ["1.0.0"]);
 }

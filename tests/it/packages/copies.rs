@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Client, Cluster, FORMATS, ImageContent, Outcome, Package, TestPackage,
-    cratekeeper, digest_of, docs_archive, files_below, sample_paths, serving_all_formats,
-    serving_everything, small_image, wait_until_within,
+    BEFORE_FALLBACK, Cli, Client, Cluster, FORMATS, ImageContent, Package, TestPackage, digest_of,
+    docs_archive, files_below, sample_paths, serving_all_formats, serving_everything, small_image,
+    wait_until_within,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -119,7 +119,7 @@ pub(crate) async fn a_lost_machine_gets_its_packages_back(cluster: &mut Cluster)
 
     cluster.nodes[0].stop().await;
     let data = cluster.nodes[0].directory.clone();
-    rebuild(&data).await;
+    Cli::new("rebuild --verify --data-dir").arg(&data).ok().await;
     let restored = cluster.lose_and_restore(place).await;
     assert!(!restored.contains("warning"), "{restored}");
     cluster.nodes[0].start_and_wait().await;
@@ -129,10 +129,7 @@ pub(crate) async fn a_lost_machine_gets_its_packages_back(cluster: &mut Cluster)
 
 /// Runs the command with the mutation of the nodes, if they have one.
 async fn back_up(cluster: &Cluster, create: &[&str]) -> String {
-    let output = cluster.tool(create).output().await;
-    let outcome = Outcome::from(output.expect("the binary starts"));
-    assert!(outcome.success, "{}", outcome.stderr);
-    outcome.stdout
+    cluster.faulty_cli(create).ok().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -162,8 +159,8 @@ async fn a_lost_file_returns(cluster: &Cluster, from: &Path, place: &str) {
     let copy = wheel_in(&packages).expect("the backup has it");
     let name = copy.strip_prefix(&packages).expect("it is in the backup");
     std::fs::copy(&copy, store.join(name)).expect("it is writable");
-    cluster.command(&create).await;
-    cluster.command(&["backup", "verify", place]).await;
+    cluster.cli(&create).ok().await;
+    cluster.cli("backup verify").arg(place).ok().await;
 }
 
 /// The backup names the file, and gets all others.
@@ -173,7 +170,7 @@ async fn a_corrupt_file_does_not_stop_a_backup(cluster: &Cluster, place: &str) {
     let file = wheel_in(&cluster.store()).expect("it is stored");
     std::fs::write(&file, vec![0; intact.len()]).expect("it is writable");
     for command in [&["backup", "create", "--to", place][..], &["backup", "verify", place]] {
-        let outcome = crate::backups::run(cluster, command).await;
+        let outcome = cluster.cli(command).run().await;
         let said = outcome.stdout + &outcome.stderr;
         let is_named = said.contains(&checksum) && said.contains(", 1 missing");
         assert!(!outcome.success && is_named, "{said}");
@@ -184,7 +181,7 @@ async fn a_corrupt_file_does_not_stop_a_backup(cluster: &Cluster, place: &str) {
 /// One of them may fail, but says why, and the next one continues.
 async fn two_backups_at_the_same_time_are_complete(cluster: &Cluster, place: &str) {
     let create = ["backup", "create", "--to", place];
-    let run = || crate::backups::run(cluster, &create);
+    let run = || cluster.cli(&create).run();
     let (one, other) = tokio::join!(run(), run());
     for outcome in [&one, &other].into_iter().filter(|it| !it.success) {
         let said = &outcome.stderr;
@@ -192,20 +189,20 @@ async fn two_backups_at_the_same_time_are_complete(cluster: &Cluster, place: &st
         assert!(conflict.iter().any(|part| said.contains(part)), "{said}");
     }
     assert!(one.success || other.success, "{}", one.stderr);
-    cluster.command(&create).await;
-    cluster.command(&["backup", "verify", place]).await;
+    cluster.cli(&create).ok().await;
+    cluster.cli("backup verify").arg(place).ok().await;
 }
 
 /// Restores a backup as earlier releases create it.
 async fn a_backup_without_packages_is_no_surprise(cluster: &mut Cluster, place: &str) {
     let packages = Path::new(place).join("packages");
     std::fs::remove_dir_all(packages.join("images")).expect("the backup has images");
-    let verified = cluster.refused_command(&["backup", "verify", place]).await;
+    let verified = cluster.cli("backup verify").arg(place).fails().await;
     assert!(verified.contains("missing from the backup"), "{verified}");
     let create = ["backup", "create", "--without-packages", "--to", place];
-    cluster.command(&create).await;
+    cluster.cli(&create).ok().await;
     std::fs::remove_dir_all(packages).expect("the backup has packages");
-    cluster.command(&["backup", "verify", place]).await;
+    cluster.cli("backup verify").arg(place).ok().await;
     cluster.nodes[0].stop().await;
     let restored = cluster.lose_and_restore(place).await;
     assert!(restored.contains("package files are missing"), "{restored}");
@@ -233,21 +230,10 @@ pub(crate) async fn a_lost_file_is_named(cluster: &Cluster, command: &[&str]) ->
     if let Some(file) = wheel_in(&cluster.store()) {
         std::fs::remove_file(file).expect("the test's directory is writable");
     }
-    let outcome = crate::backups::run(cluster, command).await;
+    let outcome = cluster.cli(command).run().await;
     let expected = format!("pypi:acme-kit 1.0 acme_kit-1.0-py3-none-any.whl ({lost})");
     let said = outcome.stdout + &outcome.stderr;
     let is_named = !outcome.success && said.contains(&expected);
     assert!(is_named, "the lost file is not named: {said}");
     said
-}
-
-/// Compares what a stopped node has derived from its events with a rebuild.
-pub(crate) async fn rebuild(data: &Path) {
-    let output = tokio::process::Command::new(cratekeeper())
-        .args(["rebuild", "--verify", "--data-dir"])
-        .arg(data)
-        .output();
-    let output = output.await.expect("the binary starts");
-    let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{errors}");
 }

@@ -59,10 +59,10 @@ async fn a_nearly_full_volume_refuses_only_uploads() {
     for path in [format!("blobs/{layer}"), format!("manifests/{}", small_image(1).digest())] {
         image.delete(&path).await.expect_status(202);
     }
-    cluster.command(&["package", "remove", "anvils", "1.0.0"]).await;
+    cluster.cli("package remove anvils 1.0.0").ok().await;
     for (format, version) in FORMATS.iter().zip(["1.0.0", "1.0", "1.0", "v1.0.0", "1.0.0", "1.0.0"])
     {
-        cluster.command(&["package", "remove", &sample_id(format, "kit"), version]).await;
+        cluster.cli(&["package", "remove", &sample_id(format, "kit"), version]).ok().await;
     }
     cluster.nodes[0].kill();
 }

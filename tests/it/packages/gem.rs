@@ -234,6 +234,6 @@ async fn gems_can_need_a_token_and_be_yanked() {
     bundler.ok("rm -r gems; ! bundle install").await;
     bundler.ok("rm Gemfile.lock; bundle install; grep 'acme_kit (1.0.0)' Gemfile.lock").await;
     let unyank = ["package", "unyank", "gem:acme_kit", "1.1.0"];
-    registry.cluster.command(&unyank).await;
+    registry.cluster.cli(&unyank).ok().await;
     bundler.ok("bundle update; grep 'acme_kit (1.1.0)' Gemfile.lock").await;
 }

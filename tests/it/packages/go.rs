@@ -200,8 +200,7 @@ async fn yanked_go_versions_are_only_for_builds_that_name_them() {
     let ca = registry.cluster.scratch.path().join("tls/ca.crt");
     let ca = ca.display().to_string();
     let yank = "package yank go:example.com/acme/kit v1.1.0 --message leaks --ca-file";
-    let yank: Vec<&str> = yank.split(' ').chain([ca.as_str()]).collect();
-    registry.cluster.command(&yank).await;
+    registry.cluster.cli(yank).arg(&ca).ok().await;
 
     locked.ok("rm -r go; go list -deps .; go mod verify").await;
     let newer = registry.user("newer").await;

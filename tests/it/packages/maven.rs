@@ -430,7 +430,7 @@ async fn give_names_back(cluster: &Cluster) {
     let reason = json!({"reason": "a copy"}).to_string().into();
     admin.send(Method::DELETE, &removal, Some(reason)).await.expect_ok("a removal");
     for name in ["maven:com.acme.open", "maven:com.acme:shared", plugin] {
-        cluster.command(&["namespace", "claim", name, "--public"]).await;
+        cluster.cli(&["namespace", "claim", name, "--public"]).ok().await;
     }
 }
 

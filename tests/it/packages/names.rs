@@ -35,8 +35,8 @@ pub(super) fn in_each_format(name: &str) -> Vec<String> {
 
 /// Creates a team whose only member is alice.
 async fn team_of_alice(cluster: &Cluster, team: &str) {
-    cluster.command(&["team", "create", team]).await;
-    cluster.command(&["team", "add", team, "alice"]).await;
+    cluster.cli("team create").arg(team).ok().await;
+    cluster.cli(&["team", "add", team, "alice"]).ok().await;
 }
 
 async fn claim(admin: &Client, namespace: &str, owner: &str) -> Value {
@@ -172,22 +172,19 @@ pub(crate) async fn removals_do_not_redirect_clients(cluster: &Cluster) {
     admin.must_publish(package, "1.0.0").await;
     let give_back = ["namespace", "claim", package, "--public"];
     for change in ["unyank", "yank"] {
-        cluster.command(&["package", change, package, "1.0.0"]).await;
-        let said = cluster.refused_command(&give_back).await;
+        cluster.cli(&["package", change, package, "1.0.0"]).ok().await;
+        let said = cluster.cli(&give_back).fails().await;
         assert!(said.contains("can still get versions"), "{said}");
     }
 
-    let mut removal = cluster.tool(&["package", "remove", package, "1.0.0"]);
-    let output = removal.output().await.expect("the binary starts");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{said}");
+    let said = cluster.faulty_cli(&["package", "remove", package, "1.0.0"]).succeeds().await.stderr;
     assert!(said.contains(&give_back.join(" ")), "{said}");
     assert_eq!(status().await, 200, "clients are redirected after a removal");
 
-    cluster.command(&give_back).await;
+    cluster.cli(&give_back).ok().await;
     assert_eq!(status().await, 302);
     refused(&admin, package, 403, "belongs to a public registry").await;
-    cluster.command(&["namespace", "release", package]).await;
+    cluster.cli("namespace release").arg(package).ok().await;
     assert_eq!(status().await, 200);
 }
 
@@ -217,7 +214,7 @@ pub(crate) async fn only_owners_create_modules_below(cluster: &Cluster) {
     }
     bob.must_publish("go:example.com/acme/website", "1.0.0").await;
 
-    cluster.command(&["owner", "add", web, "bob"]).await;
+    cluster.cli(&["owner", "add", web, "bob"]).ok().await;
     let next = "go:example.com/acme/web/v3";
     bob.must_publish(next, "3.0.0").await;
     assert_eq!(owners(&admin, next).await, "alice bob");
@@ -238,7 +235,7 @@ async fn go_is_not_sent_elsewhere_for_a_removed_version() {
         }
         statuses
     };
-    cluster.command(&["package", "remove", module, "v1.0.0"]).await;
+    cluster.cli(&["package", "remove", module, "v1.0.0"]).ok().await;
     // After 404, `go` asks the next proxy.
     assert_eq!(statuses().await, [200, 403, 403, 403]);
     claim(&admin, module, "public").await;
@@ -305,7 +302,7 @@ async fn pipelines_publish_what_their_prefix_matches() {
     }
 
     // Now alice could not create these herself.
-    cluster.command(&["team", "remove", "shop", "alice"]).await;
+    cluster.cli("team remove shop alice").ok().await;
     for id in in_each_format("shopping") {
         refused(&job, &id, 403, "belongs to the team `shop`").await;
     }
@@ -320,7 +317,7 @@ async fn no_token_publishes_below_a_module_that_requires_pipelines() {
     let (web, auth) = ("go:example.com/acme/web", "go:example.com/acme/web/auth");
     alice.must_publish(web, "1.0.0").await;
     let job = trusted_job(&cluster, &gitlab, &alice, &[format!("{web}*")]).await;
-    cluster.command(&["trust", "require", web]).await;
+    cluster.cli("trust require").arg(web).ok().await;
 
     refused(&alice, auth, 403, "which only pipelines can publish").await;
     job.must_publish(auth, "1.0.0").await;

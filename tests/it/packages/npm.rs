@@ -123,7 +123,7 @@ async fn npm_clients_publish_and_install() {
     bob.refused("cd ui && npm publish", &[advice]).await;
     let owner = r#"npm owner add bob @acme/ui --registry "$REGISTRY""#;
     alice.refused(owner, &[advice]).await;
-    cluster.command(&["owner", "add", "npm:@acme/ui", "bob"]).await;
+    cluster.cli("owner add npm:@acme/ui bob").ok().await;
     bob.ok("cd ui && npm publish && cd ../kit && npm publish").await;
     let other = "cd ui && echo other > other && npm publish";
     let conflict = "ui-1.0.1.tgz exists with different content";

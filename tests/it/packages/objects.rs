@@ -162,7 +162,7 @@ async fn restored_backups_find_all_files() {
     let create = |place| ["backup", "create", "--check-tarballs", "all", "--to", place];
     publish_everything(&admin, &FORMATS).await;
     admin.image("acme/api").push("1.0", &small_image(1)).await;
-    registry.cluster.command(&create(&places[0])).await;
+    registry.cluster.cli(&create(&places[0])).ok().await;
     let kept = publish_and_discard(&admin).await;
     let (before, stored) = (downloads(&admin, &FORMATS, &kept).await, objects_in(&store));
     for days in [2, 4, 6] {
@@ -176,9 +176,9 @@ async fn restored_backups_find_all_files() {
     let cluster = &mut registry.cluster;
     let config = cluster.nodes[0].config().display().to_string();
     for place in &places {
-        cluster.command(&create(place)).await;
+        cluster.cli(&create(place)).ok().await;
         let verify = ["backup", "verify", "--tarballs", "--config", &config, place];
-        cluster.command(&verify).await;
+        cluster.cli(&verify).ok().await;
     }
     assert_eq!(objects_in(&scratch.join("new/packages")), named);
     cluster.nodes[0].stop().await;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use cratekeeper_tests::{
-    Cluster, FORMATS, MANAGED_FORMATS, Outcome, Setup, cratekeeper, kit_address, older_release,
-    prerelease, sample_id, small_image, wait_until,
+    Cli, Cluster, FORMATS, MANAGED_FORMATS, Outcome, Setup, kit_address, older_release, prerelease,
+    sample_id, small_image, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -132,11 +132,11 @@ impl Registry {
     async fn prune_as(&self, token: &str, line: &str) -> Outcome {
         let token_file = self.cluster.scratch.path().join("token-for-prune");
         fs::write(&token_file, token).expect("it is writable");
-        let mut command = tokio::process::Command::new(cratekeeper());
-        command.args(["package", "prune"]).args(line.split(' '));
-        command.args(["--server", &self.cluster.nodes[0].url(), "--token-file"]);
-        let running = command.arg(token_file).kill_on_drop(true).output();
-        running.await.expect("the binary starts").into()
+        Cli::new(&format!("package prune {line}"))
+            .args(["--server", &self.cluster.nodes[0].url(), "--token-file"])
+            .arg(token_file)
+            .run()
+            .await
     }
 
     async fn prune(&self, line: &str) -> Outcome {

@@ -15,8 +15,8 @@ async fn a_former_owner_can_repeat_only_its_own_changes() {
     let with_crates = admin.publisher("dave").await;
     admin.publisher("bob").await;
     let hand_over = async |package: &str, from: &str| {
-        cluster.command(&["owner", "add", package, "bob"]).await;
-        cluster.command(&["owner", "remove", package, from]).await;
+        cluster.cli(&["owner", "add", package, "bob"]).ok().await;
+        cluster.cli(&["owner", "remove", package, from]).ok().await;
     };
     for format in FORMATS {
         assert_accepted(&alice.publish_sample(format, "kit").await);

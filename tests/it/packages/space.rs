@@ -83,7 +83,7 @@ pub(crate) async fn only_unused_files_are_deleted(registry: &SweptCluster) {
         remove(admin, format, "removed").await;
     }
     let yank = ["package", "yank", "pypi:acme-kept", "1.0"];
-    registry.cluster.command(&yank).await;
+    registry.cluster.cli(&yank).ok().await;
     let (all, contents) = (registry.objects(), download(admin, &needed).await);
 
     registry.sweep_after(26 * HOUR).await;

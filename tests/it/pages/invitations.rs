@@ -69,7 +69,7 @@ async fn a_newcomer_never_gets_an_existing_account() {
     let cluster = Setup::nodes(1).start().await;
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     // Like that of a pipeline, this account has neither a token nor an identity.
-    cluster.command(&["account", "create", "max", "--role", "publisher"]).await;
+    cluster.cli("account create max --role publisher").ok().await;
     let link = invite(&admin, "jane").await;
 
     for login in ["max", "Jane"] {

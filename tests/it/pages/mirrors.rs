@@ -28,7 +28,7 @@ async fn the_last_refusal_is_visible_at_first_sight() {
     let denied = NpmPackage::new("is-odd", "3.0.1");
     upstream.add(&denied);
     let denial = ["policy", "deny", "npm/is-odd@3.0.1", "--reason", "SEC-77"];
-    cluster.command(&denial).await;
+    cluster.cli(&denial).ok().await;
     let alice = cluster.admin().publisher("alice").await;
     alice.get(&npm_tarball_path(&denied)).await.expect_status(403);
 
@@ -45,13 +45,13 @@ async fn the_last_refusal_is_visible_at_first_sight() {
     let rule = "npm/is-odd@3.0.1 denied";
     #[rustfmt::skip]
     let exception = ["policy", "allow", "npm/is-odd@3.0.1", "--rule", rule, "--reason", "SEC-78"];
-    cluster.command(&exception).await;
+    cluster.cli(&exception).ok().await;
     let admin = reader.with_token(&cluster.admin_token);
     let parts = ["allowed now", "despite its denial", "SEC-78", "built in"];
     let page = shows(&admin, "/mirrors/npm", &parts).await;
     assert!(!page.contains("policy allow"), "{page}");
 
-    cluster.command(&["namespace", "claim", "npm:@secret/*"]).await;
+    cluster.cli("namespace claim npm:@secret/*").ok().await;
     let rules = json!([{"name": "no confusion", "deny": {"package": "npm:@secret/*"}}]);
     cluster.admin().set_rules(rules).await;
     shows(&admin, "/mirrors?tab=rules", &["@secret"]).await;

@@ -77,7 +77,7 @@ async fn the_offered_command_stops_downloads(cluster: &Cluster, on_call: &Visito
     let page = shows(on_call, RECALL, &parts).await;
     let command = text_to_copy(&page, "policy deny");
     let arguments: Vec<&str> = command.split(' ').skip(1).collect();
-    cluster.command(&arguments).await;
+    cluster.cli(&arguments).ok().await;
     cluster.admin().get("/npm/debug/-/debug-4.4.2.tgz").await.expect_status(403);
     assert!(!shows(on_call, RECALL, &[]).await.contains("Stop the downloads"));
 }

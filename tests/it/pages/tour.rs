@@ -303,8 +303,8 @@ impl Tour {
         let rules = r#"rule = [{ name = "commits", packages = ["image:*"], tags = "git-*", keep = 2, unused = "7d" }]"#;
         fs::write(&file, rules).expect("it is writable");
         let path = file.to_str().expect("a text");
-        cluster.command(&["retention", "apply", path]).await;
-        cluster.command(&["team", "quota", "smiths", "1KiB"]).await;
+        cluster.cli("retention apply").arg(path).ok().await;
+        cluster.cli("team quota smiths 1KiB").ok().await;
         self.visit("storage", "/storage").await;
         self.visit("image-storage", "/packages/image:forge/server?tab=storage").await;
     }

@@ -52,7 +52,7 @@ async fn bundles_and_backups_keep_bytes_and_dates() {
 
     // The vendor signs the package again.
     upstream.write("pool/main/g++_1:2.deb", "!<arch>\nsigned again");
-    open.command(&["upstream", "accept", &format!("debian/{PACKAGE}")]).await;
+    open.cli("upstream accept").arg(format!("debian/{PACKAGE}")).ok().await;
     let accepted = answers(&open, &[INDEX, MISSING, PACKAGE]).await;
     assert!(accepted[2].1 != new[2].1 && accepted[2].2.ends_with("again"));
     open.admin().recorded("public_file_stored", 1).await;

@@ -112,10 +112,8 @@ async fn objects_are_repaired_and_only_replaced_ones_are_collected() {
         std::fs::write(&object, index(9)).expect("the store is writable");
     }
     let backup = registry.cluster.scratch.path().join("backup");
-    let mut command =
-        registry.cluster.tool(&["backup", "create", "--to", &backup.to_string_lossy()]);
-    let said = command.output().await.expect("it starts").stderr;
-    assert!(String::from_utf8_lossy(&said).contains("missing or corrupt: 1."));
+    let said = registry.cluster.faulty_cli("backup create --to").arg(&backup).run().await.stderr;
+    assert!(said.contains("missing or corrupt: 1."));
     assert_gets(&registry.admin, 2).await;
 
     for days in [2, 4] {

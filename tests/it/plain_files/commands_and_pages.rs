@@ -164,16 +164,16 @@ async fn copied_commands_work(user: &PackageUser, visitor: &Visitor) {
 }
 
 async fn commands_manage_versions(cluster: &Cluster) {
-    let shown = cluster.command(&["package", "show", PUMP, "2.1.0"]).await;
+    let shown = cluster.cli(&["package", "show", PUMP, "2.1.0"]).ok().await;
     assert!(shown.contains(ODD_NAME), "{shown}");
 
-    let list = async || cluster.command(&["package", "list", "pump"]).await;
+    let list = async || cluster.cli("package list pump").ok().await;
     assert!(list().await.contains("2.1.0"));
-    cluster.command(&["package", "yank", PUMP, "2.1.0"]).await;
+    cluster.cli(&["package", "yank", PUMP, "2.1.0"]).ok().await;
     assert!(list().await.contains("1.9.1"));
 
     let prune = ["package", "prune", "file:firmware/*", "--keep", "0"];
-    cluster.command(&prune).await;
+    cluster.cli(&prune).ok().await;
     for (version, is_left) in [("3.0-rc1", false), ("1.9.1", true), ("2.1.0", true)] {
         let path = format!("/files/firmware/pump/{version}/pump.bin");
         let answer = cluster.admin().get(&path).await;

@@ -56,18 +56,18 @@ async fn other_content_needs_an_administrator(cluster: &Cluster, upstream: &File
     let (admin, path) = (cluster.admin(), "pool/signed@1:2.0.deb");
     let accept = ["upstream", "accept", "debian/pool/signed@1:2.0.deb"];
     upstream.write(path, "signed");
-    let unused = cluster.refused_command(&accept).await;
+    let unused = cluster.cli(&accept).fails().await;
     assert!(unused.contains("no fixed file with this path"), "{unused}");
     assert_eq!(get(&admin, path).await.text(), "signed");
     wait_for_events(&admin, "public_file_used", "signed", 1).await;
 
     upstream.write(path, "<html>Sign in</html>");
-    cluster.refused_command(&accept).await;
+    cluster.cli(&accept).fails().await;
     upstream.write(path, "signed again");
     assert_eq!(get(&admin, path).await.text(), "signed");
-    cluster.command(&accept).await;
+    cluster.cli(&accept).ok().await;
     let dated = format!("debian/{path}@20200101.000100");
-    cluster.command(&["upstream", "accept", &dated]).await;
+    cluster.cli("upstream accept").arg(&dated).ok().await;
 
     upstream.write(path, "replaced");
     let refused = get(&admin, path).await;

@@ -48,7 +48,7 @@ async fn latest_is_the_highest_usable_version_with_the_file(cluster: &Cluster) {
     assert_eq!(latest("read%20m%C3%A9%3F.txt").await.text(), "notes");
     assert_eq!(latest("pump.bin").await.text(), "1.10");
 
-    cluster.command(&["package", "yank", ID, "1.10"]).await;
+    cluster.cli(&["package", "yank", ID, "1.10"]).ok().await;
     assert_eq!(latest("pump.bin").await.text(), "1.9.1");
     assert_eq!(admin.get(&format!("{PUMP}/1.10/pump.bin")).await.text(), "1.10");
 }

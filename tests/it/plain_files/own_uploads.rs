@@ -209,9 +209,7 @@ async fn a_file_never_changes(admin: &Client, alice: &Client) {
 async fn refusals_come_before_the_body(cluster: &Cluster, alice: &Client, bob: &Client) {
     let removed = "/files/firmware/pump/1.0/pump.bin";
     upload(alice, removed, "abc").await;
-    cluster
-        .command(&["package", "remove", "file:firmware/pump", "1.0", "--message", "broken"])
-        .await;
+    cluster.cli("package remove file:firmware/pump 1.0 --message broken").ok().await;
 
     let other = format!("content-length: 3\r\nx-checksum-sha256: {}", Checksum::of(b"abd"));
     for (client, path, headers, status) in [

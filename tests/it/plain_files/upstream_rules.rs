@@ -46,7 +46,7 @@ async fn downloads_can_be_traced(cluster: &Cluster) {
     assert_eq!(counted["downloads"], 1);
 
     for typed in [PACKAGE, &format!("{CANONICAL}@20200101.000000"), ICONS] {
-        let recall = cluster.command(&["recall", &format!("debian/{typed}")]).await;
+        let recall = cluster.cli("recall").arg(format!("debian/{typed}")).ok().await;
         assert!(recall.contains("alice"), "{recall}");
     }
 }
@@ -54,7 +54,7 @@ async fn downloads_can_be_traced(cluster: &Cluster) {
 async fn denials_refuse_both_sorts(cluster: &Cluster, alice: &Client, upstream: &FileServer) {
     let (package, requests) = (format!("debian/{PACKAGE}"), upstream.requests().len());
     let deny = ["policy", "deny", &package, "debian/dists/*", "--reason", "SEC-1"];
-    cluster.command(&deny).await;
+    cluster.cli(&deny).ok().await;
     for path in [PACKAGE, "pool/b%5f1%3a2%2bc.deb", ICONS] {
         let refusal = get(alice, path).await;
         refusal.expect_status(403);
@@ -75,8 +75,8 @@ async fn denials_refuse_both_sorts(cluster: &Cluster, alice: &Client, upstream: 
 
     let (target, rule) = (format!("debian/{ICONS}"), "debian/dists/* denied");
     let allow = ["policy", "allow", &target, "--rule", rule, "--reason", "SEC-2"];
-    cluster.command(&allow).await;
-    cluster.command(&["policy", "deny", &package, "--undo"]).await;
+    cluster.cli(&allow).ok().await;
+    cluster.cli(&["policy", "deny", &package, "--undo"]).ok().await;
     for path in [PACKAGE, ICONS] {
         get(alice, path).await.expect_ok(path);
     }
@@ -84,8 +84,7 @@ async fn denials_refuse_both_sorts(cluster: &Cluster, alice: &Client, upstream: 
 }
 
 async fn denials_without_effect_say_so(cluster: &Cluster, alice: &Client) {
-    let deny =
-        async |text| cluster.run_command(&["policy", "deny", text, "--reason", "SEC-3"]).await;
+    let deny = async |text| cluster.cli(&["policy", "deny", text, "--reason", "SEC-3"]).run().await;
     let refused = deny("debian/b@1.2").await;
     assert!(!refused.success && refused.stderr.contains("have paths"), "{}", refused.stderr);
     for text in ["debian/b", "debian/b_1:2+c.deb", "debian/pool", "debian/Pool/*"] {
@@ -96,7 +95,7 @@ async fn denials_without_effect_say_so(cluster: &Cluster, alice: &Client) {
     for text in ["debian/pool/", "debian/pool/b_1:2+c.deb"] {
         assert!(!deny(text).await.stderr.contains("warning"), "{text}");
         assert_eq!(get(alice, PACKAGE).await.status, 403, "{text}");
-        cluster.command(&["policy", "deny", text, "--undo"]).await;
+        cluster.cli(&["policy", "deny", text, "--undo"]).ok().await;
     }
 }
 

@@ -75,13 +75,13 @@ async fn latest_checksums_and_removal_cover_folders(cluster: &Cluster, alice: &C
     let of_api = admin.get("/api/v1/package/file?id=file:cli&version=1.3.0&name=linux/amd64/cli");
     assert_eq!(of_api.await.text(), path);
 
-    cluster.command(&["package", "remove", "file:cli", "1.3.0", "--message", "broken"]).await;
+    cluster.cli("package remove file:cli 1.3.0 --message broken").ok().await;
     assert_eq!(read(alice, path).await, "404");
     assert_eq!(read(alice, "cli/latest/linux/amd64/cli").await, "cli/v1.2/linux/amd64/cli");
     refused(alice, "cli/1.3.0/mac/cli", 409, "was removed").await;
 
     assert_eq!(read(alice, "cli/2.0-rc1/_static/css/a").await, "cli/2.0-rc1/_static/css/a");
-    cluster.command(&["package", "prune", "file:cli", "--keep", "0"]).await;
+    cluster.cli("package prune file:cli --keep 0").ok().await;
     assert_eq!(read(alice, "cli/2.0-rc1/_static/css/a").await, "404");
 }
 
@@ -106,14 +106,14 @@ async fn tokens_for_folders_reach_only_those(admin: &Client) {
 async fn limits_and_namespaces_keep_their_effect(cluster: &Cluster, alice: &Client, bob: &Client) {
     refused(bob, "cli/v1.2/mac/cli", 403, "owned by alice").await;
     for pattern in ["file:cli/*", "file:kit/2.0/*", "file:python"] {
-        cluster.command(&["limit", pattern, "--to", "alice"]).await;
+        cluster.cli(&["limit", pattern, "--to", "alice"]).ok().await;
     }
     for reading in ["cli 2.0 linux/cli", "kit/2.0/secret linux key"] {
         store(alice, reading).await;
         assert_eq!(read(bob, &reading.replace(' ', "/")).await, "404");
     }
 
-    cluster.command(&["limit", "file:python/3.11", "--to", "admin"]).await;
+    cluster.cli("limit file:python/3.11 --to admin").ok().await;
     store(alice, "python/3.11 3.11.4 mac/python").await;
 
     // Only those who could create a package learn that its name is taken.
@@ -133,41 +133,41 @@ async fn limits_and_namespaces_keep_their_effect(cluster: &Cluster, alice: &Clie
         "file:Old_kit/1.0/secret/*",
         "file:cli",
     ] {
-        let error = cluster.refused_command(&["limit", late, "--to", "bob"]).await;
+        let error = cluster.cli(&["limit", late, "--to", "bob"]).fails().await;
         assert!(error.contains("must have the readers of their package"), "{error}");
     }
 
     // The folder keeps its limit when that of the package ends.
     for pattern in ["file:twin", "file:twin/1.0*"] {
-        cluster.command(&["limit", pattern, "--to", "alice"]).await;
+        cluster.cli(&["limit", pattern, "--to", "alice"]).ok().await;
     }
     store(alice, "twin/1.0 secret key").await;
-    cluster.command(&["limit", "file:twin", "--open"]).await;
+    cluster.cli("limit file:twin --open").ok().await;
     assert_eq!(read(bob, "twin/1.0/secret/key").await, "404");
 
-    cluster.command(&["team", "create", "shop"]).await;
-    cluster.command(&["namespace", "claim", "file:cart/*", "--team", "shop"]).await;
+    cluster.cli("team create shop").ok().await;
+    cluster.cli("namespace claim file:cart/* --team shop").ok().await;
     refused(bob, "cart/1.0/linux/cart", 403, "belongs to the team").await;
     readers_of_folders_can_change(cluster, alice, bob).await;
 }
 
 async fn readers_of_folders_can_change(cluster: &Cluster, alice: &Client, bob: &Client) {
     let limit = async |pattern: &str, reader: &str| {
-        cluster.command(&["limit", pattern, "--to", "alice", "--to", reader]).await
+        cluster.cli(&["limit", pattern, "--to", "alice", "--to", reader]).ok().await
     };
     store(alice, "pair 1.0 linux/pair").await;
-    cluster.command(&["limit", "file:pair", "--to", "alice"]).await;
+    cluster.cli("limit file:pair --to alice").ok().await;
     limit("file:pair/*", "bob").await;
     refused(alice, "pair/2.0/linux/pair", 403, "has other readers or owners").await;
     limit("file:pair", "bob").await;
     assert_eq!(read(bob, "pair/1.0/linux/pair").await, "pair/1.0/linux/pair");
 
     for pattern in ["file:pair", "file:pair/*"] {
-        cluster.command(&["limit", pattern, "--to", "alice"]).await;
+        cluster.cli(&["limit", pattern, "--to", "alice"]).ok().await;
         assert_eq!(read(bob, "pair/1.0/linux/pair").await, "404");
     }
     store(alice, "pair 2.0 linux/pair").await;
-    cluster.command(&["namespace", "claim", "file:pair/*", "--team", "shop"]).await;
+    cluster.cli("namespace claim file:pair/* --team shop").ok().await;
     refused(&cluster.admin(), "pair/3.0/linux/pair", 403, "has other readers or owners").await;
 
     // Only the longer pattern names bob, so his folders must stay packages.
@@ -213,7 +213,7 @@ async fn an_upgrade_reinterprets_no_stored_package() {
     for reading in stored.iter().chain(&["cli/0.9 linux cli"]) {
         store(&alice, reading).await;
     }
-    cluster.command(&["package", "remove", "file:cli/0.9", "linux", "--message", "broken"]).await;
+    cluster.cli("package remove file:cli/0.9 linux --message broken").ok().await;
 
     for (place, reading) in ["cli/1.1 linux cli", "cli/1.2 linux cli"].into_iter().enumerate() {
         change(&mut cluster, place, None).await;

@@ -48,7 +48,7 @@ async fn a_prefetch_accepts_what_the_clients_accept() {
     ] {
         let command = ["upstream", "prefetch", &write(name, &text)];
         let expected = format!("fetched versions: {count} of {count}\n");
-        assert_eq!(cluster.command(&command).await, expected, "{text}");
+        assert_eq!(cluster.cli(&command).ok().await, expected, "{text}");
     }
 
     for (name, text, reason) in [
@@ -58,7 +58,7 @@ async fn a_prefetch_accepts_what_the_clients_accept() {
         ("dev.txt", format!("-r {}/a.txt", pypi.url()), "includes a URL"),
     ] {
         let command = ["upstream", "prefetch", &write(name, &text)];
-        let refused = cluster.refused_command(&command).await;
+        let refused = cluster.cli(&command).fails().await;
         assert!(refused.contains(reason), "{refused}");
     }
 }

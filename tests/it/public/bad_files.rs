@@ -88,7 +88,7 @@ async fn a_changed_npm_file_needs_an_administrator() {
     let advice = "cratekeeper upstream accept npm/left-pad@1.0.0";
     assert!(refused.text().contains(advice), "{}", refused.text());
 
-    cluster.command(&["upstream", "accept", "npm/left-pad@1.0.0"]).await;
+    cluster.cli("upstream accept npm/left-pad@1.0.0").ok().await;
     assert_eq!(client.get(&path).await.expect_ok(&path).body, changed);
     let integrity = "/versions/1.0.0/dist/integrity";
     let accepted = list(&client, "left-pad").await;

@@ -364,7 +364,7 @@ async fn an_offline_npm_mirror_has_what_was_used_until_it_stopped() {
     }
     client.get("/npm/-/npm/v1/keys").await.expect_status(404);
     assert_eq!(upstream.requests().len(), requests);
-    let mirrors = cluster.command(&["upstream", "list"]).await;
+    let mirrors = cluster.cli("upstream list").ok().await;
     let url = format!("{}/npm/", cluster.public_url);
     assert!(mirrors.contains("offline"), "{mirrors}");
     assert!(mirrors.contains(&url), "{mirrors}");

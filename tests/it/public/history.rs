@@ -11,8 +11,6 @@ use cratekeeper_tests::{
 };
 use time::{Duration, OffsetDateTime, Time};
 
-use crate::backups::run;
-
 const UNUSED_DAYS: i64 = 5;
 
 /// Returns the objects that the history names for public files, with their packages.
@@ -72,7 +70,7 @@ pub(crate) async fn only_replaceable_unused_files_are_cleaned(
     upstream.remove(&gone);
     upstream.reply_with_tarball(&swapped, Reply::body("not in its document"));
     upstream.add(&NpmPackage::new("changed", "1.0.0").field("description", "other content"));
-    registry.cluster.command(&["namespace", "claim", "npm:claimed"]).await;
+    registry.cluster.cli("namespace claim npm:claimed").ok().await;
     let requests = || upstream.requests().iter().filter(|it| it.path.contains("claimed")).count();
     let (all, requests_before) = (stored_names(admin).await, requests());
 
@@ -128,8 +126,8 @@ async fn a_restored_registry_serves_the_public_files_that_it_served() {
     let backup = cluster.scratch.path().join("backup");
     let config = cluster.nodes[0].config().to_owned();
     let [place, config] = [&backup, &config].map(|it| it.to_str().expect("a test's path is UTF-8"));
-    cluster.command(&["backup", "create", "--to", place]).await;
-    cluster.command(&["backup", "verify", "--tarballs", "--config", config, place]).await;
+    cluster.cli("backup create --to").arg(place).ok().await;
+    cluster.cli(&["backup", "verify", "--tarballs", "--config", config, place]).ok().await;
     let copy = copy_in(&backup, &admin, &kept).await;
 
     cluster.nodes[0].stop().await;
@@ -145,7 +143,7 @@ async fn a_restored_registry_serves_the_public_files_that_it_served() {
     .await;
 
     fs::write(copy, vec![0; kept.tarball().len()]).expect("the backup is writable");
-    let verified = run(&cluster, &["backup", "verify", place]).await;
+    let verified = cluster.cli("backup verify").arg(place).run().await;
     let said = verified.stdout + &verified.stderr;
     assert!(!verified.success && said.contains("npm/kept"), "{said}");
 }

@@ -172,7 +172,7 @@ async fn an_upgraded_registry_says_what_public_packages_need() {
     let asks_for_namespaces = async || is_refused("cratekeeper namespace require").await;
     wait_until("the level rises", asks_for_namespaces).await;
     assert!(upstream.requests().is_empty());
-    cluster.command(&["namespace", "require"]).await;
+    cluster.cli("namespace require").ok().await;
     assert_eq!(versions(&list(&admin, PAD).await), ["1.0.0"]);
 }
 

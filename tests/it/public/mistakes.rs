@@ -1,21 +1,12 @@
 //! After a usual mistake, the message says what to do, and nothing looks like a success.
 
-use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, Visitor, cratekeeper, mirroring_npm};
-use tokio::process::Command;
+use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, Visitor, mirroring_npm};
 
 use super::list;
 
 /// Runs a command that succeeds, and returns its error output.
 async fn notes(cluster: &Cluster, arguments: &[&str]) -> String {
-    let mut command = Command::new(cratekeeper());
-    command
-        .args(arguments)
-        .args(["--server", &cluster.public_url])
-        .env("CRATEKEEPER_TOKEN", &cluster.admin_token);
-    let output = command.output().await.expect("the binary starts");
-    let notes = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(output.status.success(), "{arguments:?}: {notes}");
-    notes
+    cluster.cli(arguments).succeeds().await.stderr
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -23,7 +14,7 @@ async fn usual_mistakes_with_public_packages_get_advice() {
     let upstream = NpmUpstream::start().await;
     let cluster = mirroring_npm(1, &upstream).start().await;
     let refused = async |arguments: &[&str], advice: &str| {
-        let error = cluster.refused_command(arguments).await;
+        let error = cluster.cli(arguments).fails().await;
         assert!(error.contains(advice), "{arguments:?}: {error}");
     };
     // An upstream without packages looks like a wrong URL.
@@ -31,7 +22,7 @@ async fn usual_mistakes_with_public_packages_get_advice() {
     let check = ["config", "check", "--online", "--config", &file];
     refused(&check, "Set `index`").await;
     upstream.add(&NpmPackage::new("ms", "1.0.0"));
-    cluster.command(&check).await;
+    cluster.cli(&check).ok().await;
     minutes_are_not_mistaken_for_months(&cluster).await;
 
     for text in ["ms@1.0.0", "npm:ms@1.0.0", "@a/b@1.0.0", "npm:@a/b@1.0.0"] {

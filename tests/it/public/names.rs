@@ -57,13 +57,13 @@ async fn neither_a_team_nor_a_fork_opens_a_public_scope() {
     let cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
     let alice = admin.publisher_of("alice", &["npm:*"]).await;
-    cluster.command(&["team", "create", "shop"]).await;
-    cluster.command(&["team", "add", "shop", "alice"]).await;
+    cluster.cli("team create shop").ok().await;
+    cluster.cli("team add shop alice").ok().await;
     cluster.use_version(&used).await;
     let publish = async |client: &Client, name: &str, version: &str| {
         client.publish(&NpmPackage::new(name, version)).await
     };
-    let claim = async |name: &str| cluster.command(&["namespace", "claim", name]).await;
+    let claim = async |name: &str| cluster.cli("namespace claim").arg(name).ok().await;
 
     claim("npm:@babel/ours").await;
     publish(&alice, "@babel/ours", "1.0.0").await.expect_ok("a fork");
@@ -185,7 +185,7 @@ async fn strangers_add_nothing_to_our_names(cluster: &Cluster, upstream: &NpmUps
     assert!(!upstream.has_seen("secret"), "{:?}", upstream.requests());
 
     upstream.add(&NpmPackage::new("@acme/sdk", "3.0.0"));
-    cluster.command(&["namespace", "claim", "npm:@acme/sdk", "--public"]).await;
+    cluster.cli("namespace claim npm:@acme/sdk --public").ok().await;
     assert_owner(cluster, "@acme/sdk", &["3.0.0"]).await;
 }
 
@@ -204,7 +204,7 @@ async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUp
     let unclaimed = admin.publish(&fork).await;
     assert_eq!(unclaimed.status, 403, "builds use this name");
     assert!(unclaimed.text().contains("namespace claim npm:ms"));
-    cluster.command(&["namespace", "claim", "npm:ms"]).await;
+    cluster.cli("namespace claim npm:ms").ok().await;
     admin.publish(&fork).await.expect_ok("a fork");
     assert_owner(cluster, "ms", &["1.0.0"]).await;
     for node in cluster.admins() {
@@ -213,7 +213,7 @@ async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUp
         assert!(!can_download(&node, &public).await);
     }
 
-    cluster.command(&["package", "remove", "npm:ms", "1.0.0"]).await;
+    cluster.cli("package remove npm:ms 1.0.0").ok().await;
     cluster.wait_converged().await;
     for node in cluster.admins() {
         let removed = node.get(&list_path("ms")).await.text();
@@ -221,7 +221,7 @@ async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUp
         assert!(!can_download(&node, &public).await);
     }
 
-    cluster.command(&["namespace", "claim", "npm:ms", "--public"]).await;
+    cluster.cli("namespace claim npm:ms --public").ok().await;
     assert_owner(cluster, "ms", &["2.1.3"]).await;
     assert!(can_download(&admin, &public).await);
 }

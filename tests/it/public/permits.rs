@@ -31,6 +31,6 @@ async fn each_change_applies_to_the_next_download() {
     }
 
     let denial = ["policy", "deny", "npm/@shiny/pad@1.0.0", "--reason", "TICKET"];
-    cluster.command(&denial).await;
+    cluster.cli(&denial).ok().await;
     expect(403, "a denial").await;
 }

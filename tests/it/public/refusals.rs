@@ -71,7 +71,7 @@ async fn young_versions_need_an_exception(
 
     let exception = ["--rule", "a day old", "--reason", "SEC-12", "--for", "7d"];
     let command = ["policy", "allow", "npm/axios@1.14.1"];
-    cluster.command(&[&command[..], &exception].concat()).await;
+    cluster.cli(&[&command[..], &exception].concat()).ok().await;
     cluster.wait_converged().await;
     user.ok(locked).await;
     assert_eq!(installed(&user, "axios"), "1.14.1");

@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Outcome, ago, mirroring_npm, npm_tarball_path,
+    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, ago, mirroring_npm, npm_tarball_path,
 };
 use serde_json::{Value, json};
 
@@ -109,7 +109,7 @@ async fn a_fix_exempts_only_its_own_parts_on_every_node() {
     assert!(!upstream.has_seen("secret"));
 
     let explain = ["policy", "explain", "npm/@pack/binding@1.0.1"];
-    let explained = cluster.command(&explain).await;
+    let explained = cluster.cli(&explain).ok().await;
     assert!(explained.contains("can be used"), "{explained}");
 
     let strict = json!([{"name": "young", "deny": {"younger_than": "1d"}}]);
@@ -125,8 +125,7 @@ async fn an_exception_names_the_parts_that_are_still_refused() {
     let cluster = mirroring_npm(1, &upstream).start().await;
     let allow = async |targets: &[&str]| {
         let command = ["policy", "allow", "--rule", "a day old", "--reason", "A-1"];
-        let output = cluster.tool(&[&command[..], targets].concat()).output().await;
-        Outcome::from(output.expect("the binary starts")).stderr
+        cluster.faulty_cli(&command).args(targets).run().await.stderr
     };
 
     let release = ["npm/@kit/cli@1.0.1", "npm/@kit/linux@1.0.1", "npm/other@1.0.1"];

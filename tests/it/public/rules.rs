@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
-    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Outcome, Visitor, WebhookReceiver, ago,
-    mirroring_npm, npm_tarball_path, wait_for,
+    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Visitor, WebhookReceiver, ago, mirroring_npm,
+    npm_tarball_path, wait_for,
 };
 use serde_json::{Value, json};
 
@@ -29,22 +29,22 @@ async fn the_command_in_a_refusal_allows_exactly_its_version() {
         let refused = admin.get(&npm_tarball_path(&young)).await;
         refused.expect_status(403);
         assert!(refused.json().to_string().contains(&command), "{refused:?}");
-        let explained = cluster.command(&["policy", "explain", &target]).await;
+        let explained = cluster.cli("policy explain").arg(&target).ok().await;
         assert!(explained.contains("no build here has used it"), "{explained}");
         assert!(explained.contains(&command), "{explained}");
 
         let allow = ["policy", "allow", &target, "--rule", "a day old", "--reason", "TICKET"];
-        cluster.command(&allow).await;
+        cluster.cli(&allow).ok().await;
         assert_eq!(versions(&list(&admin, name).await), ["1.0.0", version]);
         admin.get(&npm_tarball_path(&other)).await.expect_status(403);
         cluster.use_version(&young).await;
 
-        cluster.command(&["policy", "disallow", &format!("npm/{name}")]).await;
+        cluster.cli("policy disallow").arg(format!("npm/{name}")).ok().await;
         let listed = list(&admin, name).await;
         let warning = listed["versions"][version]["deprecated"].to_string();
         assert!(warning.contains("a day old"), "{listed}");
         admin.get(&npm_tarball_path(&young)).await.expect_ok("a hidden version in use");
-        let in_use = cluster.command(&["policy", "explain", &target]).await;
+        let in_use = cluster.cli("policy explain").arg(&target).ok().await;
         assert!(in_use.contains("it is in use here"), "{in_use}");
     }
 }
@@ -53,8 +53,8 @@ async fn the_command_in_a_refusal_allows_exactly_its_version() {
 async fn explanations_send_and_reveal_no_private_name() {
     let upstream = NpmUpstream::start().await;
     let cluster = mirroring_npm(1, &upstream).start().await;
-    let private = cluster.refused_command(&["policy", "explain", "npm/@acme/secret@1.0.0"]).await;
-    let unknown = cluster.refused_command(&["policy", "explain", "npm/unknown@1.0.0"]).await;
+    let private = cluster.cli("policy explain npm/@acme/secret@1.0.0").fails().await;
+    let unknown = cluster.cli("policy explain npm/unknown@1.0.0").fails().await;
     assert!(private.contains("has not mirrored such a package"), "{private}");
     assert!(unknown.contains("has not mirrored such a package"), "{unknown}");
     assert!(!upstream.has_seen("secret") && !upstream.has_seen("unknown"));
@@ -161,10 +161,7 @@ async fn administrators_learn_that_npm_has_no_protection_from_malware() {
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let gap = "rule refuses malware from the upstream";
     let file = cluster.scratch.path().join("policy.toml");
-    let run = async |arguments: &[&str]| {
-        let output = cluster.tool(arguments).output().await;
-        Outcome::from(output.expect("the binary starts")).stderr
-    };
+    let run = async |arguments: &[&str]| cluster.faulty_cli(arguments).run().await.stderr;
     for (protected, has_gap) in [("crates-io", true), ("npm", false)] {
         let conditions = format!(r#"{{ upstream = "{protected}", advisory = "malicious" }}"#);
         let policy = format!(r#"rule = [{{ name = "malware", deny = {conditions} }}]"#);

@@ -23,7 +23,7 @@ async fn no_rule_is_wider_than_it_reads() {
         let text = format!("rule = [{{ name = 'wide', allow = {{ {conditions} }} }}]");
         fs::write(&file, &text).unwrap();
         let command = ["policy", "apply", &file.display().to_string()];
-        let refused = cluster.refused_command(&command).await;
+        let refused = cluster.cli(&command).fails().await;
         assert!(refused.contains(advice), "{refused}");
 
         let body = json!(toml::from_str::<toml::Table>(&text).unwrap()).to_string();
@@ -43,10 +43,10 @@ async fn no_rule_is_wider_than_it_reads() {
         { name = 'h', allow = { crate = 'a', install_scripts = false } },
     ]";
     cluster.apply_policy(policy, &[]).await;
-    let shown = cluster.command(&["policy", "show"]).await;
+    let shown = cluster.cli("policy show").ok().await;
     assert_eq!(shown.matches("^4.4.1").count(), 2, "{shown}");
     cluster.apply_policy(&shown, &[]).await;
-    assert_eq!(cluster.command(&["policy", "show"]).await, shown);
+    assert_eq!(cluster.cli("policy show").ok().await, shown);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -54,15 +54,15 @@ async fn denials_and_exceptions_end_under_any_spelling() {
     let (npm, crates) = (NpmUpstream::start().await, Upstream::start().await);
     let setup = mirroring_npm(1, &npm).set("upstream.crates-io", crates.settings());
     let cluster = setup.start().await;
-    let initial = cluster.command(&["policy", "show"]).await;
-    let policy = async |words: &[&str]| cluster.command(&[&["policy"], words].concat()).await;
+    let initial = cluster.cli("policy show").ok().await;
+    let policy = async |words: &[&str]| cluster.cli(&[&["policy"], words].concat()).ok().await;
 
     for (added, ended, other) in [
         ("crates-io/a_b@1.0.0", "crates-io/A-b@1.0.0", "crates-io/A-b@1.0.1"),
         ("npm/a-b@1.0.0", "npm/A-b@1.0.0", "npm/a_b@1.0.0"),
     ] {
         policy(&["deny", added, "--reason", "A-1"]).await;
-        cluster.refused_command(&["policy", "deny", other, "--undo"]).await;
+        cluster.cli(&["policy", "deny", other, "--undo"]).fails().await;
         policy(&["deny", ended, "--undo"]).await;
 
         policy(&["allow", added, "--reason", "A-1"]).await;

@@ -78,7 +78,7 @@ async fn users(admin: &Client, name: &str, version: &str) -> Value {
 
 /// Returns the rows of `upstream users`, without their days.
 async fn listed_users(cluster: &Cluster, version: &str) -> Vec<String> {
-    let table = cluster.command(&["upstream", "users", version]).await;
+    let table = cluster.cli("upstream users").arg(version).ok().await;
     let rows = table.lines().skip(1).map(|row| {
         let cells: Vec<&str> = row.split_whitespace().collect();
         [cells[0], cells[1], cells[4]].join(" ")
@@ -150,7 +150,7 @@ async fn jobs_count_for_their_projects_through_all_nodes() {
     admin.recorded("public_file_used", 1).await;
     let dry_run = async |name| {
         let claim = ["namespace", "claim", name, "--dry-run"];
-        cluster.command(&claim).await
+        cluster.cli(&claim).ok().await
     };
     let warning = "builds would no longer get npm/@types/node: downloaded by gitlab:shop/api, alice, clients without a name\n";
     for name in ["npm:@types", "npm:@types/ours"] {
@@ -258,7 +258,7 @@ async fn the_page_of_a_public_package_says_whether_builds_can_use_it() {
     }
     assert!(!upstream.has_seen("secret"));
     shows(&admin, "/admin/problems", &["<code>npm:secret-kit</code>"]).await;
-    cluster.command(&["namespace", "claim", "npm:secret-*"]).await;
+    cluster.cli("namespace claim npm:secret-*").ok().await;
     let claimed = shows(&admin, "/admin/problems", &[]).await;
     assert!(!claimed.contains("<code>npm:secret-kit"));
 }

@@ -55,7 +55,7 @@ async fn excerpts_of_the_checksum_database_fit_in_any_order() {
     let info = "/go/example.net/!graph/@v/v0.5.2.info";
     let expected = exporter.get(info).await.expect_ok(info);
     let bundle = open.scratch.path().join("bundle").display().to_string();
-    open.command(&["upstream", "export", "--to", &bundle]).await;
-    closed.command(&["upstream", "import", &bundle]).await;
+    open.cli("upstream export --to").arg(&bundle).ok().await;
+    closed.cli("upstream import").arg(&bundle).ok().await;
     assert_eq!(importer.get(info).await.text(), expected.text());
 }

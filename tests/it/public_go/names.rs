@@ -37,7 +37,7 @@ pub(crate) async fn cached_names_become_private(cluster: &Cluster, upstream: &Go
     assert_eq!(status("claimed").await, 200);
     admin.recorded("public_file_used", 1).await;
     let claim = ["namespace", "claim", "go:example.net/claimed"];
-    cluster.command(&claim).await;
+    cluster.cli(&claim).ok().await;
     assert_eq!(status("claimed").await, 404, "public after a claim");
 
     assert_eq!(status("listed").await, 200);

@@ -141,7 +141,7 @@ pub(crate) async fn takedowns_are_removals(start: impl AsyncFnOnce(Setup) -> Clu
         assert_quoted(&admin, &format!("/go/example.net/unknown/{part}")).await;
     }
     assert_eq!(admin.get(LISTS[0]).await.text(), "");
-    let recall = cluster.command(&["recall", "go/example.net/kit@v1.0.0"]).await;
+    let recall = cluster.cli("recall go/example.net/kit@v1.0.0").ok().await;
     assert!(recall.contains("alice") && recall.contains("removed"), "{recall}");
 }
 

@@ -46,9 +46,9 @@ pub(crate) async fn other_tags_end_no_wait(cluster: &mut Cluster, upstream: &Ima
 
     // The new digest is in use, but that does not make it a replacement for a denied one.
     let earlier = format!("hub/library/early@{}", old.digest());
-    cluster.command(&["policy", "deny", &earlier, "--reason", "SEC-1"]).await;
+    cluster.cli(&["policy", "deny", &earlier, "--reason", "SEC-1"]).ok().await;
     assert_eq!(resolve(cluster, "early:1").await, Err(403));
-    cluster.command(&["policy", "allow", "hub/library/early:1", "--reason", "SEC-2"]).await;
+    cluster.cli("policy allow hub/library/early:1 --reason SEC-2").ok().await;
     wait_for(cluster, "early:1", &bad).await;
 }
 
@@ -148,7 +148,7 @@ async fn visit(
         let explain = ["policy", "explain", &format!("hub/library/{name}")];
         wait_until(&format!("the mirror sees the move of {name}"), async || {
             resolve(cluster, name).await == Ok(content.digest())
-                || cluster.command(&explain).await.contains(&content.digest())
+                || cluster.cli(&explain).ok().await.contains(&content.digest())
         })
         .await;
     }

@@ -73,7 +73,7 @@ async fn changed_files_need_an_administrator(cluster: &Cluster, upstream: &Maven
     let version = "maven/org.example:changed@1.0";
     assert!(refused.text().contains(&format!("upstream accept {version}")));
     assert_eq!(get(&admin, artifact, ".jar.sha1").await.body, first.body);
-    cluster.command(&["upstream", "accept", version]).await;
+    cluster.cli("upstream accept").arg(version).ok().await;
     assert_arrives(&admin, upstream, artifact).await;
     assert_ne!(get(&admin, artifact, ".jar.sha1").await.body, first.body);
 }
@@ -171,7 +171,7 @@ async fn a_wrong_sha256_can_be_accepted(cluster: &Cluster, upstream: &MavenUpstr
     files.write_document(&format!("{jar}.sha256"), "0".repeat(64));
     let admin = cluster.admin();
     get(&admin, artifact, ".jar").await.expect_status(502);
-    cluster.command(&["upstream", "accept", version]).await;
+    cluster.cli("upstream accept").arg(version).ok().await;
     assert_arrives(&admin, upstream, artifact).await;
 }
 
@@ -187,9 +187,9 @@ async fn wrong_checksums_need_an_administrator(cluster: &Cluster, upstream: &Mav
         assert!(refused.text().contains(&accept.join(" ")));
     }
     files.write_file(&jar, "<html>Log in</html>");
-    cluster.refused_command(&accept).await;
+    cluster.cli(&accept).fails().await;
     files.write_file(&jar, "classes");
-    cluster.command(&accept).await;
+    cluster.cli(&accept).ok().await;
     files.write_file(&jar, "other classes");
     get(&clients[0], artifact, ".jar").await.expect_status(502);
     files.write_file(&jar, "classes");

@@ -46,7 +46,7 @@ pub(crate) async fn young_versions_are_refused(cluster: &Cluster, upstream: &Mav
 
     let allow = ["policy", "allow", "maven/org.example:lib@1.3"];
     let why = ["--rule", "a week old", "--reason", "SEC-12"];
-    cluster.command(&[&allow[..], &why].concat()).await;
+    cluster.cli(&[&allow[..], &why].concat()).ok().await;
     get(&admin, &young, ".jar").await.expect_ok("an exception");
     assert_eq!(listed(&admin, FOLDER, "release").await, ["1.3"]);
 

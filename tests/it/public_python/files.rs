@@ -135,7 +135,7 @@ async fn each_file_of_a_version_is_stored_and_accepted_on_its_own() {
         let listed = list(&admin, "tool").await;
         assert_eq!(entry(&listed, file)["hashes"]["sha256"], file.sha256());
     }
-    cluster.command(&["upstream", "accept", "pypi/tool@1.0"]).await;
+    cluster.cli("upstream accept pypi/tool@1.0").ok().await;
     for file in &changed {
         assert_arrives(&admin, file).await;
     }

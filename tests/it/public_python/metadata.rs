@@ -94,7 +94,7 @@ async fn metadata_comes_from_parts_of_the_wheel_if_the_upstream_has_none() {
     upstream.add(&changed);
     checked_list(&client, &upstream, "replaced").await;
     assert_has_metadata(&client, &replaced).await;
-    cluster.command(&["upstream", "accept", "pypi/replaced@1.0"]).await;
+    cluster.cli("upstream accept pypi/replaced@1.0").ok().await;
     assert_has_metadata(&client, &changed).await;
 
     use_file(&cluster, &stored).await;

@@ -24,7 +24,7 @@ async fn private_names_stay_here(cluster: &Cluster, upstream: &PypiUpstream, str
         let own = Wheel::new(name, "1.0");
         admin.publish(&own).await.expect_ok(name);
     }
-    cluster.command(&["limit", "pypi:secret-tool", "--to", "admin"]).await;
+    cluster.cli("limit pypi:secret-tool --to admin").ok().await;
     for name in ["acme-secret", "acme-secret-plan", "secret-tool"] {
         let higher = PythonFile::from(&Wheel::new(name, "99.0"));
         upstream.add(&higher);
@@ -59,8 +59,8 @@ async fn only_a_claim_takes_a_public_name(
     upstream.add(&Wheel::new("shop-kit", "2.0"));
     mallory.get(&path(&public)).await.expect_ok("a wheel");
     use_file(cluster, &public).await;
-    cluster.command(&["team", "create", "shop"]).await;
-    cluster.command(&["team", "add", "shop", "mallory"]).await;
+    cluster.cli("team create shop").ok().await;
+    cluster.cli("team add shop mallory").ok().await;
     for name in ["left-pad", "Left.Pad", "shop-kit", "shop"] {
         let refused = mallory.publish(&Wheel::new(name, "99.0")).await;
         assert_eq!(refused.status, 403, "{name}: {}", refused.text());
@@ -76,12 +76,12 @@ async fn only_a_claim_takes_a_public_name(
     assert_eq!(unclaimed.status, 403, "builds use this name");
     assert!(unclaimed.text().contains("namespace claim"));
     let claim = ["namespace", "claim", "pypi:Left_Pad", "--dry-run"];
-    let displaced = cluster.command(&claim).await;
+    let displaced = cluster.cli(&claim).ok().await;
     let warning = "builds would no longer get pypi/left-pad: downloaded by admin, mallory";
     assert!(displaced.contains(warning), "{displaced}");
 
     let cached = get_list(&admin, "left-pad").await;
-    cluster.command(&claim[..3]).await;
+    cluster.cli(&claim[..3]).ok().await;
     admin.publish(&fork).await.expect_ok("a fork");
     let revalidated = get_again(&admin, &cached, "left-pad").await;
     assert_eq!(versions(&revalidated.expect_ok("ours").json()), ["1.0"]);

@@ -95,7 +95,7 @@ impl Company {
         let command = ["policy", "allow", "pypi/left-pad@1.2"];
         let exception = ["--rule", "a week old", "--reason", "SEC-12", "--for", "7d"];
         let arguments = [&command[..], &exception].concat();
-        self.cluster.command(&arguments).await;
+        self.cluster.cli(&arguments).ok().await;
         self.cluster.wait_converged().await;
         let user = self.office.user("allowed", &["left-pad"]);
         user.ok(&UV.resolve()).await;

@@ -21,7 +21,7 @@ async fn status(client: &Client, file: impl Into<PythonFile>) -> u16 {
 
 async fn allow(cluster: &Cluster, target: &str, rule: &str) {
     let command = ["policy", "allow", target, "--rule", rule, "--reason", "SEC-1"];
-    cluster.command(&command).await;
+    cluster.cli(&command).ok().await;
 }
 
 /// Uses `tool` 1.0, and then adds a wheel to it that clients prefer. Returns that wheel.
@@ -69,7 +69,7 @@ async fn a_wheel_that_is_added_to_a_version_in_use_has_its_own_age() {
     }
     assert!(!upstream.has_seen(&late.file_name()));
 
-    let explained = cluster.command(&["policy", "explain", "pypi/Tool@1"]).await;
+    let explained = cluster.cli("policy explain pypi/Tool@1").ok().await;
     for part in [&late.file_name(), "it is in use here", "--rule 'a day old'"] {
         assert!(explained.contains(part), "{explained}");
     }
@@ -90,9 +90,9 @@ async fn rules_and_commands_accept_every_spelling_of_python() {
     let alice = admin.publisher("alice").await;
     assert_eq!(status(&alice, &wheels[1]).await, 200);
     use_file(&cluster, &wheels[1]).await;
-    let users = cluster.command(&["upstream", "users", "pypi/Django.Kit@1.10"]).await;
+    let users = cluster.cli("upstream users pypi/Django.Kit@1.10").ok().await;
     assert!(users.contains("alice"), "{users}");
-    let mirrors = cluster.command(&["upstream", "list"]).await;
+    let mirrors = cluster.cli("upstream list").ok().await;
     assert!(mirrors.contains("/pypi/simple/"), "{mirrors}");
 
     let policy = r#"rule = [{ name = "new", deny = { package = "pypi:Django_*", version = ">=1.10, !=1.11.*" } }]"#;
@@ -111,9 +111,9 @@ async fn rules_and_commands_accept_every_spelling_of_python() {
     allow(&cluster, "pypi/django-kit@1!2+cpu", "new").await;
     assert_eq!(statuses().await, [200, 200, 403, 200]);
     use_file(&cluster, &wheels[3]).await;
-    cluster.command(&["policy", "disallow", "pypi/django_kit@1.10.0"]).await;
+    cluster.cli("policy disallow pypi/django_kit@1.10.0").ok().await;
     assert_eq!(statuses().await, [200, 403, 403, 200]);
-    let shown = cluster.command(&["policy", "show"]).await;
+    let shown = cluster.cli("policy show").ok().await;
     assert!(shown.contains(">=1.10, !=1.11.*"), "{shown}");
 }
 
@@ -169,7 +169,7 @@ async fn nothing_about_python_is_recorded_before_its_feature_level() {
     let early = admin.get(&path(&wheel)).await;
     assert!(early.text().contains(reason), "{early:?}");
     let exception = ["policy", "allow", "pypi/tool@1.0", "--reason", "SEC-1"];
-    let refused = cluster.refused_command(&exception).await;
+    let refused = cluster.cli(&exception).fails().await;
     assert!(refused.contains(reason), "{refused}");
     assert!(upstream.requests().is_empty());
 
@@ -178,5 +178,5 @@ async fn nothing_about_python_is_recorded_before_its_feature_level() {
     node.unset("cluster.feature_level_max");
     node.start_and_wait().await;
     wait_until("the mirror works", async || status(&admin, &wheel).await == 200).await;
-    cluster.command(&exception).await;
+    cluster.cli(&exception).ok().await;
 }

@@ -73,10 +73,10 @@ async fn each_python_name_comes_from_one_index() {
     let in_scratch = |name: &str| open.scratch.path().join(name).display().to_string();
     let (lock, bundle) = (in_scratch("requirements.txt"), in_scratch("bundle"));
     std::fs::write(&lock, "Torch==2.9.0.dev20250801\nsympy==3.0\n").expect("it is writable");
-    open.command(&["upstream", "prefetch", &lock]).await;
+    open.cli("upstream prefetch").arg(&lock).ok().await;
     admin.recorded("public_file_used", 3).await;
-    open.command(&["upstream", "export", "--to", &bundle]).await;
-    closed.command(&["upstream", "import", &bundle]).await;
+    open.cli("upstream export --to").arg(&bundle).ok().await;
+    closed.cli("upstream import").arg(&bundle).ok().await;
 
     for client in [&admin, &closed.admin()] {
         assert_eq!(versions(&list(client, "torch").await), [NIGHTLY]);
@@ -109,7 +109,7 @@ async fn broken_files_are_refused(client: &Client, indexes: &Indexes) {
 }
 
 async fn deny(cluster: &Cluster, id: &str) {
-    cluster.command(&["policy", "deny", id, "--reason", "T-1"]).await;
+    cluster.cli(&["policy", "deny", id, "--reason", "T-1"]).ok().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -137,9 +137,8 @@ async fn commands_refuse_an_upstream_that_never_has_the_name() {
     assert_refused(&cluster, "pytorch/sympy@3.0", "pypi").await;
 
     // Builds can still have what they got before the name moved.
-    let recall = cluster.tool(&["recall", "pypi/torch@99"]).output().await;
-    let report = recall.expect("the binary starts").stdout;
-    assert!(String::from_utf8_lossy(&report).contains("pypi/torch"));
+    let report = cluster.faulty_cli("recall pypi/torch@99").run().await.stdout;
+    assert!(report.contains("pypi/torch"));
 }
 
 async fn assert_refused(cluster: &Cluster, id: &str, source: &str) {
@@ -149,7 +148,7 @@ async fn assert_refused(cluster: &Cluster, id: &str, source: &str) {
     ];
     commands.extend((!id.ends_with('*')).then(|| vec!["recall", id]));
     for command in commands {
-        let refused = cluster.refused_command(&command).await;
+        let refused = cluster.cli(&command).fails().await;
         assert!(refused.contains(&format!("Write `{source}/")), "{command:?}: {refused}");
     }
 }

@@ -30,7 +30,7 @@ pub(crate) async fn new_names_are_appended(start: impl AsyncFnOnce(Setup) -> Clu
 
     // Versions, rules and owners change only `info`, which Bundler always revalidates.
     publish(&admin, &Gem::new("acme_kit", "1.1")).await;
-    cluster.command(&["namespace", "claim", "gem:taken"]).await;
+    cluster.cli("namespace claim gem:taken").ok().await;
     let banned = json!([{"name": "banned", "deny": {"package": "gem:left_pad"}}]);
     admin.set_rules(banned).await;
     let same = grown(&cluster, Some(&with_own), "acme_kit").await;

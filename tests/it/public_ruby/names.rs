@@ -27,7 +27,7 @@ async fn no_list_of_gems_mixes_two_owners() {
 
     admin.publisher("mallory").await;
     let hide = ["limit", "gem:secret-3", "--to", "admin"];
-    cluster.command(&hide).await;
+    cluster.cli(&hide).ok().await;
     let stranger = admin.token_for("mallory", &["gem:*"]).await;
     let reading = json!({"name": "reader", "scopes": ["read"], "crates": ["gem:acme*"]});
     let limited = admin.with_token(&admin.create_token("mallory", &reading).await.1);

@@ -42,7 +42,7 @@ async fn a_recall_never_claims_that_no_one_is_affected() {
     let (company, calendar) = Calendar::start(open, services).await;
     let (debug, other) = (company.public("debug", "4.4.2"), company.public("ms", "2.1.3"));
     let admin = company.cluster.admin_at(1);
-    let unused = company.cluster.command(&["recall", "npm/debug@4.4.2"]).await;
+    let unused = company.cluster.cli("recall npm/debug@4.4.2").ok().await;
     let since = format!("since {}", calendar.date(0));
     assert!(unused.contains(&since), "{unused}");
     assert!(!unused.to_lowercase().contains("no one"), "{unused}");
@@ -72,7 +72,7 @@ async fn a_recall_never_claims_that_no_one_is_affected() {
     company.download(&admin.with_token(NO_TOKEN), &debug).await;
     let anonymous = recall(&admin, "npm/debug@4.4.2").await;
     assert!(warnings(&anonymous, "everyone_reads").contains("cargo"));
-    let text = company.cluster.command(&["recall", "npm/debug@4.4.2"]).await;
+    let text = company.cluster.cli("recall npm/debug@4.4.2").ok().await;
     for part in ["Not known: 2 releases", &missing, "without a name"] {
         assert!(text.contains(part), "{part} in {text}");
     }

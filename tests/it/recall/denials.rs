@@ -12,7 +12,6 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{Company, Services, recall};
-use crate::backups::run_release;
 use crate::public::{get_again, list_path, versions};
 use crate::public_python::list;
 
@@ -39,15 +38,15 @@ async fn a_denial_outlasts_new_policies_and_general_exceptions() {
     company.download(&admin, &bad).await;
     let (package, version) = (format!("npm/{name}"), format!("npm/{name}@4.4.2"));
     let allow = ["policy", "allow", &package, "--reason", "we trust them"];
-    cluster.command(&allow).await;
+    cluster.cli(&allow).ok().await;
 
     let both = ["policy", "deny", &version, "crates-io/ring@1.0.0"];
     let deny = [&both[..], &["--reason", "SEC-77"]].concat();
-    cluster.command(&deny).await;
-    cluster.command(&deny).await;
+    cluster.cli(&deny).ok().await;
+    cluster.cli(&deny).ok().await;
     cluster.apply_policy("rule = []", &[]).await;
-    cluster.command(&["policy", "disallow", &package]).await;
-    cluster.command(&allow).await;
+    cluster.cli("policy disallow").arg(&package).ok().await;
+    cluster.cli(&allow).ok().await;
     let denied = [npm_tarball_path(&bad), mirrored_crate_path("ring", "1.0.0")];
     for node in cluster.admins() {
         for path in &denied {
@@ -62,17 +61,17 @@ async fn a_denial_outlasts_new_policies_and_general_exceptions() {
 
     let rule = format!("{version} denied");
     let exception = ["policy", "allow", &version, "--rule", &rule, "--reason", "a"];
-    cluster.command(&exception).await;
+    cluster.cli(&exception).ok().await;
     admin.get(&denied[0]).await.expect_ok("an exception");
-    cluster.command(&deny).await;
+    cluster.cli(&deny).ok().await;
     admin.get(&denied[0]).await.expect_status(403);
 
     let undo = [&both[..], &["--undo"]].concat();
-    cluster.command(&undo).await;
+    cluster.cli(&undo).ok().await;
     for path in &denied {
         admin.get(path).await.expect_ok(path);
     }
-    let again = cluster.refused_command(&undo).await;
+    let again = cluster.cli(&undo).fails().await;
     assert!(again.contains("there is no denial"), "{again}");
 }
 
@@ -103,20 +102,20 @@ async fn a_denial_has_an_effect_in_any_spelling_or_fails() {
         ("pypi/my-tool@2..0", "invalid range"),
         ("pypi/acme-kit@1.0", "is a private name"),
     ] {
-        let error = cluster.refused_command(&deny(target)).await;
+        let error = cluster.cli(&deny(target)).fails().await;
         assert!(error.contains(cause), "{error}");
     }
-    cluster.command(&deny("pypi/My.Tool@2.0.0")).await;
+    cluster.cli(&deny("pypi/My.Tool@2.0.0")).ok().await;
     assert_eq!(statuses().await, [403, 403, 200]);
     let undo = |target: &'static str| ["policy", "deny", target, "--undo"];
-    cluster.refused_command(&undo("pypi/my-tool")).await;
-    cluster.command(&undo("pypi/my_tool@2")).await;
+    cluster.cli(&undo("pypi/my-tool")).fails().await;
+    cluster.cli(&undo("pypi/my_tool@2")).ok().await;
     assert_eq!(statuses().await, [200, 200, 200]);
 
     for (target, is_mistyped) in
         [("pypi/My.Tool", false), ("pypi/my_*", false), ("pypi/my-tol", true)]
     {
-        let said = cluster.run_command(&deny(target)).await.stderr;
+        let said = cluster.cli(&deny(target)).run().await.stderr;
         assert_eq!(said.contains("matches no cached package"), is_mistyped, "{target}: {said}");
     }
 }
@@ -136,19 +135,19 @@ async fn a_long_list_of_versions_is_denied_and_undone() {
     let file = worm(&cluster, 0..1_000, "npm/@acme/ui@1.0.0");
     let deny = ["policy", "deny", "--file", &file, "--reason", "SEC-77"];
     let sequence = admin.sequence().await;
-    let error = cluster.refused_command(&deny).await;
+    let error = cluster.cli(&deny).fails().await;
     assert!(error.contains("@acme/ui"), "{error}");
     assert_eq!(admin.sequence().await, sequence);
 
     let earlier = ["policy", "deny", "npm/kit@2.0.1", "--reason", "SEC-1"];
-    cluster.command(&earlier).await;
+    cluster.cli(&earlier).ok().await;
     // This much of the list has arrived before an interruption.
     worm(&cluster, 0..2_000, "");
-    cluster.command(&deny).await;
+    cluster.cli(&deny).ok().await;
     let known = admin.get(&list_path("kit")).await.expect_ok("a list");
     let count = amount(6_000, 50_000);
     worm(&cluster, 0..count - 1, "npm/kit@1.0.1");
-    let denied = cluster.command(&deny).await;
+    let denied = cluster.cli(&deny).ok().await;
     assert_eq!(denied.trim(), format!("denied: {count}, of which new: {}", count - 2_000));
     assert_eq!([status(&good).await, status(&bad).await], [200, 403]);
     let listed = get_again(&admin, &known, "kit").await;
@@ -168,7 +167,7 @@ async fn a_long_list_of_versions_is_denied_and_undone() {
     let body = Some(policy.to_string().into());
     admin.send(Method::PUT, "/api/v1/policy", body).await.expect_ok("a policy with all denials");
     assert_eq!(status(&good).await, 403);
-    cluster.command(&["policy", "deny", "npm/kit", "--undo"]).await;
+    cluster.cli("policy deny npm/kit --undo").ok().await;
 
     cluster.apply_policy("rule = []", &[]).await;
     cluster.nodes[0].stop().await;
@@ -177,7 +176,7 @@ async fn a_long_list_of_versions_is_denied_and_undone() {
     assert_eq!([status(&good).await, status(&bad).await], [200, 403]);
 
     let undo = [&deny[..], &["--undo"]].concat();
-    let undone = cluster.command(&undo).await;
+    let undone = cluster.cli(&undo).ok().await;
     assert_eq!(undone.trim(), format!("ended: {}, not denied for this reason: 2", count - 2));
     assert_eq!(status(&bad).await, 200);
     let left = admin.get("/api/v1/policy").await.json();
@@ -197,7 +196,7 @@ async fn denials_of_both_releases_hold_during_and_after_an_upgrade() {
     }
     let mut cluster = mirroring_npm(3, &upstream).binary(&previous).start().await;
     let old_command = async |cluster: &Cluster, arguments: &[&str]| {
-        let outcome = run_release(&previous, cluster, &[&["policy"], arguments].concat()).await;
+        let outcome = cluster.cli_of(&previous, &[&["policy"], arguments].concat()).run().await;
         assert!(outcome.success, "{arguments:?}: {}", outcome.stderr);
         outcome.stdout
     };
@@ -218,9 +217,9 @@ async fn denials_of_both_releases_hold_during_and_after_an_upgrade() {
     upgrade(&mut cluster, 0).await;
     let file = worm(&cluster, 0..1, "npm/kit@1.0.1");
     let deny = ["policy", "deny", "--file", &file, "--reason", "A-2"];
-    cluster.command(&deny).await;
+    cluster.cli(&deny).ok().await;
     worm(&cluster, 0..1_000, "npm/kit@1.0.2");
-    let error = cluster.refused_command(&deny).await;
+    let error = cluster.cli(&deny).fails().await;
     assert!(error.contains("Upgrade all nodes"), "{error}");
     expect(&cluster, [403, 403, 200]).await;
 
@@ -230,12 +229,12 @@ async fn denials_of_both_releases_hold_during_and_after_an_upgrade() {
         cluster.admin().cluster().await["feature_level"] == NEWEST_LEVEL
     })
     .await;
-    cluster.command(&deny).await;
+    cluster.cli(&deny).ok().await;
     expect(&cluster, [403, 403, 403]).await;
 
     let shown = old_command(&cluster, &["show"]).await;
     assert_eq!(shown.matches("# denial: ").count(), 1_003);
     old_command(&cluster, &["deny", "npm/kit@1.0.2", "--undo"]).await;
-    cluster.command(&["policy", "deny", "npm/KIT@1.0.0", "--undo"]).await;
+    cluster.cli("policy deny npm/KIT@1.0.0 --undo").ok().await;
     expect(&cluster, [200, 403, 200]).await;
 }

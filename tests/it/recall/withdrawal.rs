@@ -3,7 +3,7 @@
 use std::process::Stdio;
 
 use cratekeeper_tests::{
-    Client, Cluster, Gem, NpmPackage, Outcome, Package, Setup, Wheel, amount, cratekeeper, figure,
+    Cli, Client, Cluster, Gem, NpmPackage, Outcome, Package, Setup, Wheel, amount, figure,
     installed_tool, serving_images, small_image, small_index,
 };
 use reqwest::Method;
@@ -26,16 +26,10 @@ pub(crate) fn serving_all(nodes: usize) -> Setup {
 
 /// Returns `cratekeeper recall` for the administrator. It runs in the directory of the test, and asks this node.
 pub(super) fn recall_at(cluster: &Cluster, node: usize, arguments: &str) -> Command {
-    let mut command = Command::new(cratekeeper());
-    command
-        .arg("recall")
-        .args(arguments.split(' '))
-        .env("CRATEKEEPER_SERVER", cluster.nodes[node].url())
-        .env("CRATEKEEPER_TOKEN", &cluster.admin_token)
+    Cli::new(&format!("recall {arguments}"))
+        .login(&cluster.nodes[node].url(), &cluster.admin_token)
         .current_dir(cluster.scratch.path())
-        .stdin(Stdio::null())
-        .kill_on_drop(true);
-    command
+        .into_command()
 }
 
 pub(super) async fn run(mut command: Command) -> Outcome {

@@ -67,7 +67,7 @@ async fn upgrade_and_compare(previous: &Path, normalize: Normalize) {
     check_all_nodes(&company, &mut expected, normalize).await;
 
     let (cluster, path) = (&company.cluster, denied_path());
-    cluster.command(&["policy", "deny", DEBUG, "--undo"]).await;
+    cluster.cli(&["policy", "deny", DEBUG, "--undo"]).ok().await;
     cluster.admin().get(&path).await.expect_ok(&path);
 }
 
@@ -94,7 +94,7 @@ async fn use_and_deny(company: &Company, calendar: &Calendar) -> Expected {
         push(project, seed).await;
     }
     let deny = ["policy", "deny", DEBUG, "--reason", "SEC-77"];
-    company.cluster.command(&deny).await;
+    company.cluster.cli(&deny).ok().await;
 
     let answer = recall_with_all_nodes(&admin, DEBUG).await;
     let named = ["image:shop/api 1 same_day", "image:shop/api 2 earlier"];

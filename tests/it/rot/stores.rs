@@ -3,13 +3,12 @@
 use std::fs;
 use std::time::Instant;
 
-use cratekeeper_tests::{Cluster, Package, Scratch, Setup, path_text, prove_time, seed};
+use cratekeeper_tests::{Cluster, Package, Scratch, Setup, prove_time, seed};
 use fastrand::Rng;
 use sha2::{Digest, Sha256};
 
 use super::Tally;
 use super::damage::{files_below, inflict};
-use crate::backups::run;
 use crate::object_store_away::s3_store;
 
 /// Too large for an S3 server to store together with its metadata.
@@ -113,8 +112,7 @@ async fn a_corrupt_backup_never_passes_verification() {
     let cluster = Setup::nodes(1).start().await;
     publish_all(&cluster, &packages(12, &mut dice)).await;
     let place = cluster.scratch.path().join("backup");
-    let made = run(&cluster, &["backup", "create", "--to", path_text(&place)]).await;
-    assert!(made.success, "{}", made.stderr);
+    cluster.cli("backup create --to").arg(&place).ok().await;
     let mut files = files_below(&place);
     // These files are not part of what is restored. They only tell the next backup who has the location, and where its check begins.
     files.retain(|file| !file.ends_with("reserved-until") && !file.ends_with("checked-until"));
@@ -129,13 +127,12 @@ async fn a_corrupt_backup_never_passes_verification() {
         let whole = fs::read(&file).expect("a file of the backup");
         let done = inflict(&file, &mut dice);
         tally.flips += 1;
-        let verified = run(&cluster, &["backup", "verify", path_text(&place)]).await;
+        let verified = cluster.cli("backup verify").arg(&place).run().await;
         assert!(!verified.success, "{done}, and believed: {}", verified.stdout);
         assert!(!verified.stderr.contains("panicked"), "{}", verified.stderr);
         tally.detected += 1;
         fs::write(&file, whole).expect("a file of the backup");
     }
-    let verified = run(&cluster, &["backup", "verify", path_text(&place)]).await;
-    assert!(verified.success, "{}", verified.stderr);
+    cluster.cli("backup verify").arg(&place).ok().await;
     tally.figures("rot of backups");
 }

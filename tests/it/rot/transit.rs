@@ -110,7 +110,7 @@ async fn lead_elsewhere(cluster: &Cluster) {
     let deadline = Instant::now() + Duration::from_secs(30);
     while cluster.leader().await == 2 {
         assert!(Instant::now() < deadline, "the leadership does not move");
-        cluster.command(&["cluster", "transfer-leader"]).await;
+        cluster.cli("cluster transfer-leader").ok().await;
     }
 }
 
@@ -183,7 +183,7 @@ async fn damage_what_arrives(rotting: &mut Rotting) {
 /// Creates snapshots until the leader's log no longer reaches back to `index`, the last entry of the node.
 async fn purge_beyond(cluster: &Cluster, index: u64) {
     wait_until("the log is purged", async || {
-        cluster.command(&["cluster", "snapshot"]).await;
+        cluster.cli("cluster snapshot").ok().await;
         let leader = cluster.leader().await;
         let state: Value = cluster.admin_at(leader).cluster().await;
         state["purged"].as_u64().is_some_and(|purged| index <= purged + 10)

@@ -18,7 +18,7 @@ async fn groups_update_roles_and_teams() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     let create = ["team", "create", "platform", "--group", "rust-dev"];
-    cluster.command(&create).await;
+    cluster.cli(&create).ok().await;
     publish(&admin, "1.0.0").await.expect_ok("a crate");
     let owners = json!({"users": ["team:platform"]}).to_string();
     let path = "/api/v1/crates/anvils/owners";

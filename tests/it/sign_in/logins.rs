@@ -42,7 +42,7 @@ async fn logins_never_link_accounts() {
     let (_, identity) =
         page.split_once("cratekeeper account link bob ").expect("a command for an administrator");
     let link = ["account", "link", "bob", &identity[..64]];
-    cluster.command(&link).await;
+    cluster.cli(&link).ok().await;
     assert_signed_in(&owner.sign_in().await);
     assert_eq!(owner.login_at(url).await.as_deref(), Some("bob"));
     named_bob(&provider, url, "2", LINKED).await;

@@ -13,7 +13,7 @@ async fn older_nodes_reject_level_4() {
     let setup = signing_in(1, &provider).set("cluster.feature_level_max", 3);
     let mut cluster = setup.start().await;
     let reason = "this needs feature level 4, and the cluster is at level 3; upgrade all nodes, and remove `cluster.feature_level_max`";
-    let refused = cluster.refused_command(&["team", "create", "platform"]).await;
+    let refused = cluster.cli("team create platform").fails().await;
     assert!(refused.contains(reason), "{refused}");
     let device = Visitor::new(&cluster.public_url);
     assert_refused(&device.sign_in().await, 503, reason);
@@ -26,6 +26,6 @@ async fn older_nodes_reject_level_4() {
         cluster.admin().cluster().await["feature_level"] == NEWEST_LEVEL
     })
     .await;
-    cluster.command(&["team", "create", "platform"]).await;
+    cluster.cli("team create platform").ok().await;
     assert_signed_in(&device.sign_in().await);
 }

@@ -30,8 +30,8 @@ async fn teams_own_crates_through_cargo() {
     };
     let missing = alice.refused(&first, &owner("--add")).await;
     missing.says(&["there is no team `platform`"]);
-    cluster.command(&["team", "create", "platform"]).await;
-    cluster.command(&["team", "add", "platform", "bob"]).await;
+    cluster.cli("team create platform").ok().await;
+    cluster.cli("team add platform bob").ok().await;
     alice.ok(&first, &owner("--add")).await;
     let list = [&["owner", "--list", "anvils"][..], &REGISTRY].concat();
     let owners = alice.ok(&first, &list).await;
@@ -84,7 +84,7 @@ pub(crate) async fn former_members_publish_nothing(cluster: &Cluster) {
     let scopes = json!({"name": "load", "scopes": ["publish-update"]});
     let (_, token) = admin.create_token("carol", &scopes).await;
     let carol = admin.with_token(&token);
-    cluster.command(&["team", "create", "smiths"]).await;
+    cluster.cli("team create smiths").ok().await;
     let crates: Vec<String> = (0..CLIENTS).map(|number| format!("hammer-{number}")).collect();
     for name in &crates {
         admin.publish(&Package::new(name, "0.1.0")).await.expect_ok(name);
@@ -95,9 +95,9 @@ pub(crate) async fn former_members_publish_nothing(cluster: &Cluster) {
     // Without this delay, a removal rarely comes between a decision and its append.
     cluster.nodes[0].hold_up("decided=sleep(10)").await;
     for round in 0..ROUNDS {
-        cluster.command(&["team", "add", "smiths", "carol"]).await;
+        cluster.cli("team add smiths carol").ok().await;
         let publishing = crates.iter().map(|name| publish_until_refused(&carol, name, round));
-        let removing = cluster.command(&["team", "remove", "smiths", "carol"]);
+        let removing = cluster.cli("team remove smiths carol").ok();
         tokio::join!(join_all(publishing), removing);
     }
     cluster.nodes[0].disarm().await;

@@ -150,7 +150,7 @@ async fn work(cluster: &mut Cluster) {
     admin.post("/api/v1/log/proofs", &versions).await.expect_ok("the version log");
     admin.delete("/api/v1/crates/first/1.0.0/yank").await.expect_ok("a yank");
     lose_and_regain_a_follower(cluster).await;
-    cluster.command(&["cluster", "transfer-leader"]).await;
+    cluster.cli("cluster transfer-leader").ok().await;
     let leader = cluster.leader().await;
     cluster
         .admin_at(leader)

@@ -52,7 +52,7 @@ impl Calendar {
         let file = self.cluster.scratch.path().join("rules.toml");
         fs::write(&file, rules).expect("it is writable");
         let path = file.to_str().expect("a text");
-        self.cluster.command(&["retention", "apply", path]).await
+        self.cluster.cli("retention apply").arg(path).ok().await
     }
 
     /// Changes only the clocks, so the downloads of the days between are not known.

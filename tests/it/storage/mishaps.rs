@@ -82,7 +82,7 @@ async fn a_weekend_without_nodes_adds_only_its_length() {
 
     // A longer pause may be a wrong clock.
     start_again_after(&mut calendar, 8).await;
-    let shown = calendar.cluster.command(&["retention", "show"]).await;
+    let shown = calendar.cluster.cli("retention show").ok().await;
     assert!(shown.contains("The registry was off until"), "{shown}");
 }
 

@@ -73,7 +73,7 @@ impl Story {
             "namespace claim npm:@secret/* --team web",
             "limit npm:@secret/* --to team:web",
         ] {
-            cluster.command(&Vec::from_iter(line.split(' '))).await;
+            cluster.cli(line).ok().await;
         }
         for version in ["1.0.0-rc.1", "1.0.0-rc.2", "1.0.0-rc.3", "1.0.0"] {
             alice.must_publish(UI, version).await;

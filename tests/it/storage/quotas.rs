@@ -40,10 +40,6 @@ const PACKAGES: [&str; 8] = [
 ];
 const WAY_OUT: &str = "see `cratekeeper usage --team web`, or ask an administrator";
 
-async fn run(cluster: &Cluster, line: &str) -> String {
-    cluster.command(&Vec::from_iter(line.split(' '))).await
-}
-
 async fn start() -> (Calendar, WebhookReceiver) {
     let receiver = WebhookReceiver::start().await;
     let setup = serving_everything().set("webhook.ci", receiver.settings());
@@ -53,10 +49,10 @@ async fn start() -> (Calendar, WebhookReceiver) {
 /// Returns a member of the team `web`, which has a namespace in each format.
 async fn member(cluster: &Cluster) -> Client {
     let alice = cluster.admin().publisher_of_everything("alice").await;
-    run(cluster, "team create web").await;
-    run(cluster, "team add web alice").await;
+    cluster.cli("team create web").ok().await;
+    cluster.cli("team add web alice").ok().await;
     for pattern in NAMESPACES {
-        run(cluster, &format!("namespace claim {pattern} --team web")).await;
+        cluster.cli(&format!("namespace claim {pattern} --team web")).ok().await;
     }
     alice
 }
@@ -82,7 +78,7 @@ async fn quotas_name_the_way_out() {
     };
     let alice = member(cluster).await;
     alice.must_publish("npm:@acme/first", "1.0.0").await;
-    run(cluster, "team quota web 10B").await;
+    cluster.cli("team quota web 10B").ok().await;
     wait_until("a warning", async || warnings(&receiver) == ["full"]).await;
     calendar.advance_and_share(Duration::minutes(65)).await;
     let cluster = &calendar.cluster;
@@ -189,10 +185,10 @@ async fn a_team_has_an_hour_to_finish_each_time_it_fills_its_quota() {
     for package in PACKAGES {
         alice.must_publish(package, "1.0.0").await;
     }
-    run(cluster, &format!("team quota web {}B", usage(cluster).await + 1)).await;
+    cluster.cli(&format!("team quota web {}B", usage(cluster).await + 1)).ok().await;
     wait_until("a warning", async || warnings(&receiver) == ["warning"]).await;
-    assert!(run(cluster, "team quota web").await.contains("has a quota of"));
-    assert!(run(cluster, "team list").await.contains(" KiB"));
+    assert!(cluster.cli("team quota web").ok().await.contains("has a quota of"));
+    assert!(cluster.cli("team list").ok().await.contains(" KiB"));
     assert!(alice.get("/api/v1/usage?team=web").await.text().contains("Only administrators"));
 
     // The first push fills the quota. Its signature and other packages follow.
@@ -218,7 +214,7 @@ async fn a_team_has_an_hour_to_finish_each_time_it_fills_its_quota() {
         let events = cluster.admin().get("/api/v1/events?limit=1000").await.text();
         events.matches("used_bytes").count() == 3
     };
-    run(cluster, &format!("team quota web {}B", usage(cluster).await + 1)).await;
+    cluster.cli(&format!("team quota web {}B", usage(cluster).await + 1)).ok().await;
     wait_until("the leader sees the free byte", is_reported).await;
     alice.must_publish("maven:com.acme:parent", "2.0.0").await;
     wait_until("a warning", async || warnings(&receiver) == ["warning", "full", "full"]).await;
@@ -226,7 +222,10 @@ async fn a_team_has_an_hour_to_finish_each_time_it_fills_its_quota() {
 
     calendar.advance_and_share(Duration::minutes(65)).await;
     is_refused(&alice.publish_version("npm:@acme/kit", "2.0.0").await);
-    assert_eq!(run(&calendar.cluster, "team quota web none").await.trim(), "team:web has no quota");
+    assert_eq!(
+        calendar.cluster.cli("team quota web none").ok().await.trim(),
+        "team:web has no quota"
+    );
     alice.must_publish("npm:@acme/kit", "2.0.0").await;
 }
 

@@ -8,7 +8,6 @@ use reqwest::Method;
 use time::{Date, Duration};
 
 use super::calendar::Calendar;
-use crate::packages::rebuild;
 use crate::previous_release::PREVIOUS_LEVEL;
 use crate::recall::withdrawal::withdraw;
 
@@ -38,12 +37,12 @@ async fn what_release_0_5_0_has_hidden_is_planned_like_marked_versions() {
     recalls_withdraw_removed_releases(&calendar).await;
     a_deprecation_includes_removed_versions(&alice).await;
     let backup = calendar.cluster.scratch.path().join("backup");
-    let created = calendar.cluster.command(&["backup", "create", "--to", path_text(&backup)]).await;
+    let created = calendar.cluster.cli("backup create --to").arg(&backup).ok().await;
     assert!(created.contains(" 0 missing"), "{created}");
 
     let node = &mut calendar.cluster.nodes[0];
     node.stop().await;
-    rebuild(&node.directory).await;
+    node.verify_derived_data("a rebuild").await;
     node.unset("cluster.feature_level_max");
     node.start_and_wait().await;
     calendar.run_after(1).await;
@@ -51,7 +50,7 @@ async fn what_release_0_5_0_has_hidden_is_planned_like_marked_versions() {
     calendar.cluster.assert_explained().await;
 
     calendar.cluster.nodes[0].stop().await;
-    rebuild(&calendar.cluster.nodes[0].directory).await;
+    calendar.cluster.nodes[0].verify_derived_data("a rebuild").await;
     owners_restore_below_the_level(&mut calendar, path_text(&backup)).await;
 }
 
@@ -72,7 +71,7 @@ async fn with_data_of_the_previous_release() -> Option<(Calendar, Client)> {
     publish_all(&alice).await;
     calendar.run_after(9).await;
     for (package, release) in [(IMAGE, "git-3"), (NPM, "2.0.0-rc.3")] {
-        calendar.cluster.command(&["package", "restore", package, release]).await;
+        calendar.cluster.cli(&["package", "restore", package, release]).ok().await;
     }
     Some((calendar, alice))
 }
@@ -91,13 +90,13 @@ async fn only_what_no_one_has_asked_for_is_deleted(calendar: &Calendar, hidden_o
     );
     withdrawals_are_back(calendar).await;
 
-    let history = cluster.command(&["package", "history", NPM]).await;
+    let history = cluster.cli("package history").arg(NPM).ok().await;
     assert!(
         history.contains(&format!("deletion on {}", hidden_on + Duration::days(8))),
         "{history}"
     );
     for (package, release) in [("npm:@acme/old", "2.0.0-rc.1"), ("image:shop/old", "git-1")] {
-        let refusal = cluster.refused_command(&["package", "restore", package, release]).await;
+        let refusal = cluster.cli(&["package", "restore", package, release]).fails().await;
         assert!(
             refusal.contains(&format!("on {}, and can no", hidden_on - Duration::days(9))),
             "{refusal}"
@@ -217,7 +216,7 @@ pub(super) async fn hidden_packages_reveal_nothing(calendar: &Calendar) {
     let files = FORMATS.map(|it| (sample_id(it, "kit"), kit_address(it, &prerelease(it, 1))));
     let manifest = (IMAGE.to_owned(), "/v2/shop/api/manifests/git-1".to_owned());
     for (package, path) in files.into_iter().chain([manifest]) {
-        calendar.cluster.command(&["limit", &package, "--to", "alice"]).await;
+        calendar.cluster.cli(&["limit", &package, "--to", "alice"]).ok().await;
         let answer = bob.get(&path).await;
         answer.expect_status(404);
         assert!(!answer.text().contains("rule"), "{}", answer.text());
@@ -233,16 +232,16 @@ async fn owners_restore_below_the_level(calendar: &mut Calendar, backup: &str) {
     let admin = cluster.admin();
     for format in FORMATS {
         let version = prerelease(format, 1);
-        cluster.command(&["package", "restore", &sample_id(format, "kit"), &version]).await;
+        cluster.cli(&["package", "restore", &sample_id(format, "kit"), &version]).ok().await;
         admin.get(&kit_address(format, &version)).await.expect_ok(format);
     }
-    cluster.command(&["package", "restore", IMAGE, "git-1"]).await;
+    cluster.cli(&["package", "restore", IMAGE, "git-1"]).ok().await;
     withdrawals_are_back(calendar).await;
 }
 
 async fn withdrawals_are_back(calendar: &Calendar) {
     let (cluster, admin) = (&calendar.cluster, calendar.cluster.admin());
-    let shown = cluster.command(&["package", "show", NPM, "2.0.0-rc.1"]).await;
+    let shown = cluster.cli(&["package", "show", NPM, "2.0.0-rc.1"]).ok().await;
     assert!(shown.contains("yanked, SEC-77"), "{shown}");
 
     let image = admin.image("shop/api");

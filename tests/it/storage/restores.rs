@@ -126,14 +126,14 @@ async fn commands_show_and_cancel_marks(calendar: &Calendar, day: Date) {
     let (cluster, date) = (&calendar.cluster, day.to_string());
     for (package, release) in [(IMAGE, "git-2"), (NPM, "2.0.0-rc.2")] {
         let is_announced = async || {
-            let shown = cluster.command(&["package", "show", package]).await;
+            let shown = cluster.cli("package show").arg(package).ok().await;
             shown.lines().any(|line| line.starts_with(release) && line.contains(&date))
         };
         assert!(is_announced().await, "{package}");
 
         let command = ["package", "restore", package, release];
         assert!(
-            cluster.command(&command).await.starts_with(&format!("restored {package} {release}"))
+            cluster.cli(&command).ok().await.starts_with(&format!("restored {package} {release}"))
         );
         assert!(!is_announced().await, "{package}");
     }
@@ -194,7 +194,8 @@ async fn losing_a_tag_is_a_use_and_ends_no_keep() {
     for (package, release) in [(IMAGE, "stable"), (NPM, "1.0.0")] {
         calendar
             .cluster
-            .command(&["package", "keep", package, release, "--reason", "at a customer"])
+            .cli(&["package", "keep", package, release, "--reason", "at a customer"])
+            .ok()
             .await;
     }
     calendar.apply(RULES).await;
@@ -202,7 +203,7 @@ async fn losing_a_tag_is_a_use_and_ends_no_keep() {
 
     image.push("prod?tag=stable", &small_image(5)).await;
     image.push("git-6", &small_image(6)).await;
-    calendar.cluster.command(&["package", "remove", IMAGE, "canary"]).await;
+    calendar.cluster.cli(&["package", "remove", IMAGE, "canary"]).ok().await;
     alice.put_json(next, &json!("2.0.0-rc.3")).await.expect_ok(next);
     restore(&alice, NPM, "2.0.0-rc.0").await.expect_ok("a restore before the mark");
     let admin =
@@ -226,7 +227,7 @@ async fn losing_a_tag_is_a_use_and_ends_no_keep() {
         ),
         (&["package", "remove", NPM, "1.0.0"], "1.0.0 was kept: at a customer".to_owned()),
     ] {
-        let output = calendar.cluster.run_command(command).await;
+        let output = calendar.cluster.cli(command).run().await;
         assert!(output.success && output.stderr.contains(&warning), "{}", output.stderr);
     }
 }

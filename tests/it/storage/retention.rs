@@ -76,7 +76,7 @@ async fn rules_give_notice_and_spare_what_is_used_or_kept() {
     assert_left(&calendar.marked(KIT).await, &[2]);
 
     // A stricter rule starts all over.
-    calendar.cluster.command(&["package", "keep", KIT, &nightly(1), "--undo"]).await;
+    calendar.cluster.cli(&["package", "keep", KIT, &nightly(1), "--undo"]).ok().await;
     calendar.apply(&rules(1)).await;
     calendar.run_after(WAITING_DAYS).await;
     assert_left(&calendar.marked(KIT).await, &[1, 2, 5]);
@@ -111,7 +111,7 @@ async fn rules_wait_for_their_feature_level() {
     publish_nightlies(&calendar.cluster.admin(), 2).await;
     calendar.apply(&rules(1)).await;
     calendar.pass_days(20).await;
-    let shown = calendar.cluster.command(&["retention", "show"]).await;
+    let shown = calendar.cluster.cli("retention show").ok().await;
     assert!(shown.contains("Nothing is marked or deleted below feature level 23"), "{shown}");
 
     let node = &mut calendar.cluster.nodes[0];

@@ -27,9 +27,7 @@ async fn start() -> Cluster {
 async fn apply(cluster: &Cluster, content: impl AsRef<[u8]>, options: &[&str]) -> Outcome {
     let file = cluster.scratch.path().join("rules.toml");
     std::fs::write(&file, content).expect("it is writable");
-    let mut command = cluster.tool(&["retention", "apply"]);
-    command.arg(file).args(options);
-    command.output().await.expect("it starts").into()
+    cluster.faulty_cli("retention apply").arg(file).args(options).run().await
 }
 
 /// Returns all output of a command that must succeed.
@@ -49,7 +47,7 @@ fn assert_has(text: &str, pieces: &[&str]) {
 async fn rules_can_be_applied_shown_and_ended() {
     let cluster = start().await;
     cluster.admin().must_publish("npm:@acme/ui", "1.0.0").await;
-    let show = async || cluster.command(&["retention", "show"]).await;
+    let show = async || cluster.cli("retention show").ok().await;
     assert_has(&show().await, &["rule = []\n# No one has applied rules"]);
 
     let first = applied(&cluster, RULES, &[]).await;
@@ -121,7 +119,7 @@ async fn mistakes_and_other_accounts_change_no_rule() {
         assert_eq!(tried.status, status, "{body}");
     }
     alice.get(PATH).await.expect_status(403);
-    assert_has(&cluster.command(&["retention", "show"]).await, &[RULES]);
+    assert_has(&cluster.cli("retention show").ok().await, &[RULES]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -224,7 +222,7 @@ async fn an_unavailable_configuration_stops_only_the_removals_of_its_image() {
     assert_eq!(calendar.versions("image:moved").await, ["git-0", "git-f"]);
     assert_eq!(calendar.versions("image:failing").await.len(), 3);
     admin.get("/packages/image:failing?tab=storage").await.expect_ok("the page");
-    let shown = calendar.cluster.command(&["retention", "show"]).await;
+    let shown = calendar.cluster.cli("retention show").ok().await;
     assert_has(&shown, &["Nothing of image:failing is removed"]);
 }
 
@@ -245,12 +243,11 @@ async fn prune_leaves_what_an_owner_keeps() {
     cluster.admin().must_publish("npm:@acme/ui", "1.0.0").await;
 
     for (id, release) in [("image:shop/api", "git-1"), ("npm:@acme/ui", "2.0.0-a")] {
-        cluster.command(&["package", "keep", id, release, "--reason", "a demo"]).await;
-        let pruned = cluster.command(&["package", "prune", id, "--keep", "0"]).await;
+        cluster.cli(&["package", "keep", id, release, "--reason", "a demo"]).ok().await;
+        let pruned = cluster.cli(&["package", "prune", id, "--keep", "0"]).ok().await;
         assert_has(&pruned, &["stays: is kept by an owner: a demo", "s: 0\n"]);
     }
 
-    let mut removal = cluster.tool(&["package", "remove", "image:shop/api", "git-1"]);
-    let removed = Outcome::from(removal.output().await.expect("it starts"));
+    let removed = cluster.faulty_cli("package remove image:shop/api git-1").run().await;
     assert_has(&removed.stderr, &["which an owner kept: a demo"]);
 }

@@ -128,7 +128,7 @@ async fn usage_equals_the_store() {
 
     for package in ["npm:@acme/kit", "maven:com.acme:kit", "anvils", "image:api"] {
         let removal = ["package", "remove", package, "1.0.0", "--message", "old"];
-        calendar.cluster.command(&removal).await;
+        calendar.cluster.cli(&removal).ok().await;
     }
     sweep(&mut calendar).await;
     equals_the_store(&calendar.cluster, "after removals and a sweep").await;
@@ -221,7 +221,7 @@ async fn packages_count_for_their_teams_and_only_for_those_who_may_read_them() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     let (alice, bob) = (admin.publisher("alice").await, admin.publisher("bob").await);
-    let run = async |line: &str| cluster.command(&Vec::from_iter(line.split(' '))).await;
+    let run = async |line: &str| cluster.cli(line).ok().await;
     run("team create web").await;
     run("team add web alice").await;
     run("namespace claim web-* --team web").await;
@@ -258,6 +258,6 @@ async fn packages_count_for_their_teams_and_only_for_those_who_may_read_them() {
     assert!(printed.contains("web-ui") && !printed.contains("ballast"), "{printed}");
     let as_json: Usage = serde_json::from_str(&run("usage --no-team --json").await).expect("JSON");
     assert_eq!(names(&as_json.packages), ["ballast"]);
-    let refusal = cluster.refused_command(&["usage", "--team", "shop"]).await;
+    let refusal = cluster.cli("usage --team shop").fails().await;
     assert!(refusal.contains("there is no team `shop`"), "{refusal}");
 }

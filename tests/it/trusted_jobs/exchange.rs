@@ -32,7 +32,7 @@ async fn the_exchange_fits_the_official_action() {
     publish(&admin, "1.0.0").await.expect_ok("a crate");
     let workflow = ["--workflow", "release.yml", "--crate", "anvils"];
     let trust = [&["trust", "github", "acme/anvils"][..], &workflow].concat();
-    cluster.command(&trust).await;
+    cluster.cli(&trust).ok().await;
 
     let anonymous = admin.with_token(NO_TOKEN);
     let job = github_job("acme/anvils");
@@ -85,10 +85,9 @@ pub(crate) async fn reading_jobs_add_no_event(cluster: &Cluster, github: &Identi
     admin.publish(&package("1.0.0")).await.expect_ok("a crate");
     let workflow = ["--workflow", "release.yml", "--package", "anvils"];
     let trust = [&["trust", "github", "acme/anvils"][..], &workflow].concat();
-    cluster.command(&trust).await;
+    cluster.cli(&trust).ok().await;
     let builds = "trust claims --issuer github --claim repository=forge/* --scope read --as builds";
-    let builds: Vec<&str> = builds.split(' ').collect();
-    cluster.command(&builds).await;
+    cluster.cli(builds).ok().await;
     let anonymous = admin.with_token(NO_TOKEN);
     let identity = |issued_ago| identity(github, cluster, "acme/anvils", issued_ago);
 

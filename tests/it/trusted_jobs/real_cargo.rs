@@ -29,7 +29,7 @@ async fn ci_tokens_publish_without_exchange() {
     let hammers = ["trust", "kubernetes", "ci/release", "--crate", "hammers"];
     let tongs = ["trust", "jenkins", JENKINS_JOB, "--crate", "tongs"];
     for command in [&anvils[..], &hammers, &tongs] {
-        cluster.command(command).await;
+        cluster.cli(command).ok().await;
     }
 
     let url = &cluster.public_url;

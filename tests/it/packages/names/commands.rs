@@ -20,15 +20,15 @@ async fn a_dry_run_refuses_what_the_claim_would_refuse() {
         (["pypi:acme-*", "--public"], "cannot leave `pypi:acme-kit`"),
     ] {
         let command = [&dry_run[..], &arguments].concat();
-        let said = cluster.refused_command(&command).await;
+        let said = cluster.cli(&command).fails().await;
         assert!(said.contains(reason), "{said}");
     }
     let command = [&dry_run[..], &["pypi:acme-*", "--team=shop"]].concat();
-    let said = cluster.command(&command).await;
+    let said = cluster.cli(&command).ok().await;
     let expected = "would add team:shop to the owners of pypi:acme-kit";
     assert!(said.contains(expected), "{said}");
     let add = ["owner", "add", "pypi:acme-*", "team:shop"];
-    let advice = cluster.refused_command(&add).await;
+    let advice = cluster.cli(&add).fails().await;
     assert!(advice.contains("claim 'pypi:acme-*' --team"), "{advice}");
     assert_eq!(admin.sequence().await, sequence);
     assert_eq!(owners(&alice, "pypi:acme-kit").await, "alice");
@@ -39,23 +39,23 @@ async fn private_names_are_namespaces_that_only_the_policy_releases() {
     let cluster = serving_all_formats(1).start().await;
     let alice = cluster.admin().publisher_of_everything("alice").await;
     refused(&alice, "gem:shop_cart", 403, "names that begin with `acme`").await;
-    let shown = cluster.command(&["policy", "show"]).await;
+    let shown = cluster.cli("policy show").ok().await;
     let policy = shown.replace("private_names = []", r#"private_names = ["gem:shop_*"]"#);
     let file = cluster.scratch.path().join("policy.toml");
     std::fs::write(&file, policy).expect("the test's directory is writable");
     let path = file.to_str().expect("a test's path is UTF-8");
-    cluster.command(&["policy", "apply", path]).await;
+    cluster.cli("policy apply").arg(path).ok().await;
     alice.must_publish("gem:shop_cart", "1.0.0").await;
 
-    let listed = cluster.command(&["namespace", "list"]).await;
+    let listed = cluster.cli("namespace list").ok().await;
     let is_private = |line: &str| line.starts_with("gem:shop_*") && line.ends_with("policy apply");
     assert!(listed.lines().any(is_private), "{listed}");
     let release = |namespace| ["namespace", "release", namespace];
-    let said = cluster.refused_command(&release("gem:shop_*")).await;
+    let said = cluster.cli(&release("gem:shop_*")).fails().await;
     assert!(said.contains("`private_names` of the policy"), "{said}");
-    let mistyped = cluster.command(&release("maven:com.acne")).await;
+    let mistyped = cluster.cli(&release("maven:com.acne")).ok().await;
     assert!(mistyped.contains("was not claimed"), "{mistyped}");
-    let released = cluster.command(&release("maven:com.acme")).await;
+    let released = cluster.cli(&release("maven:com.acme")).ok().await;
     assert_eq!(released, "released maven:com.acme:* and maven:com.acme.*\n");
     refused(&alice, "maven:com.acme:kit", 403, "no namespace contains").await;
 }
@@ -81,12 +81,12 @@ async fn a_scope_that_is_ours_only_because_of_a_package_is_a_problem() {
     assert!(is_listed().await);
 
     let give_back = ["namespace", "claim", "npm:@types/*", "--public"];
-    let said = cluster.refused_command(&give_back).await;
+    let said = cluster.cli(&give_back).fails().await;
     let keep = ["namespace", "claim", "npm:@types/ours"];
     assert!(said.contains(&keep.join(" ")), "{said}");
-    cluster.command(&keep).await;
+    cluster.cli(&keep).ok().await;
     assert!(is_listed().await);
-    cluster.command(&give_back).await;
+    cluster.cli(&give_back).ok().await;
     assert!(!is_listed().await);
     refused(&bob, "npm:@types/node", 403, "belongs to a public registry").await;
     admin.must_publish("npm:@types/ours", "1.1.0").await;

@@ -55,7 +55,7 @@ async fn a_taken_path_can_be_shared_again(cluster: &Cluster, alice: &Client, bob
 
     let web = "go:example.net/corp/web";
     refused(alice, web, 403, "owned by bob").await;
-    cluster.command(&["package", "remove", root, "v1.0.0"]).await;
+    cluster.cli(&["package", "remove", root, "v1.0.0"]).ok().await;
     alice.must_publish(web, "1.0.0").await;
     assert_eq!(owners(&admin, web).await, "alice");
     let next = alice.publish_version("go:example.net/corp/v2", "2.0.0").await;

@@ -146,10 +146,10 @@ async fn removed_names_stay_private_until_they_are_given_back() {
         registries.cluster.admin().must_publish(wanted.id, VERSION).await;
         registries.assert_gets(wanted, Some(OUR_CODE)).await;
         let removal = ["package", "remove", wanted.id, wanted.version];
-        registries.cluster.command(&removal).await;
+        registries.cluster.cli(&removal).ok().await;
         registries.assert_gets(wanted, None).await;
         let give_back = ["namespace", "claim", wanted.id, "--public"];
-        registries.cluster.command(&give_back).await;
+        registries.cluster.cli(&give_back).ok().await;
         registries.assert_gets(wanted, Some(PUBLIC_CODE)).await;
     }
 }

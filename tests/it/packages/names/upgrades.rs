@@ -66,7 +66,7 @@ async fn released_packages_keep_their_owners() {
             refused(other, id, 403, &format!("owned by {login}")).await;
             assert_eq!(owners(owner, id).await, login, "{id}");
         }
-        cluster.command(&["namespace", "require"]).await;
+        cluster.cli("namespace require").ok().await;
     }
     refused(&bob, "maven:com.acme:KIT", 409, "use that spelling").await;
     // `go` does not confuse the two spellings, so each owner decides about the paths below theirs.
@@ -103,9 +103,7 @@ async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
         let text = page.expect_ok("the problems").text();
         text.contains("cratekeeper namespace require")
     };
-    let mut dry_run = cluster.tool(&["namespace", "require", "--dry-run"]);
-    let output = dry_run.output().await.expect("the binary starts");
-    let claims = String::from_utf8_lossy(&output.stdout);
+    let claims = cluster.faulty_cli("namespace require --dry-run").run().await.stdout;
     let namespaces: Vec<&str> = claims.split('\'').skip(1).step_by(2).collect();
     let expected = "gem:acme_* go:example.com/acme maven:com.acme npm:@acme npm:@shop pypi:acme-*";
     assert_eq!(namespaces.join(" "), expected, "{claims}");
@@ -115,7 +113,7 @@ async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
     assert!(!notes.contains("@acme/new") && !notes.contains("kit/tools"), "{notes}");
     assert!(is_reported().await);
 
-    cluster.command(&["namespace", "require"]).await;
+    cluster.cli("namespace require").ok().await;
     assert!(!is_reported().await);
     let is_open = |id: &String| !id.contains(':') || id.starts_with("image:") || id.contains('@');
     let (open, closed): (Vec<_>, Vec<_>) = in_older_formats("later").into_iter().partition(is_open);
@@ -125,7 +123,7 @@ async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
     for id in closed.iter().map(String::as_str).chain(["npm:@types/node"]) {
         refused(&bob, id, 403, "no namespace contains").await;
     }
-    cluster.command(&[&["namespace", "claim"], &namespaces[..]].concat()).await;
+    cluster.cli(&[&["namespace", "claim"], &namespaces[..]].concat()).ok().await;
     for id in closed {
         bob.must_publish(&id, "1.0.0").await;
     }

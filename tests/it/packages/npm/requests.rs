@@ -182,7 +182,7 @@ async fn names_without_a_scope_need_a_claim(cluster: &Cluster) {
     let refused = alice.publish(&package).await;
     let advice = format!("run `cratekeeper {}`", claim.join(" "));
     assert_refused(&refused, 403, &advice);
-    cluster.command(&claim).await;
+    cluster.cli(&claim).ok().await;
     alice.publish(&package).await.expect_ok("a package");
     let found = alice.get("/npm/acme-ui/latest").await.expect_ok("it");
     let tarball = found.json()["dist"]["tarball"].clone();

@@ -87,7 +87,7 @@ async fn lock_files_of_python_survive_a_yank() {
     user.ok(&format!("{lock}; grep 'version = \"1.1\"' uv.lock")).await;
     let yank = ["package", "yank", "pypi:acme-kit", "1.1"];
     let message = ["--message", "leaks sockets"];
-    cluster.command(&[&yank[..], &message].concat()).await;
+    cluster.cli(&[&yank[..], &message].concat()).ok().await;
 
     let version = "uv run --no-sync python -c 'import acme_kit; print(acme_kit.VERSION)'";
     let locked = format!("cd app; rm -rf .venv; uv sync --quiet --no-cache --locked; {version}");
@@ -160,7 +160,7 @@ async fn hide_names(cluster: &Cluster) {
     let private = "private_names = [\"pypi:planned-*\"]\nrule = []\n";
     fs::write(&policy, private).expect("the test's directory is writable");
     let policy = policy.display().to_string();
-    cluster.command(&["policy", "apply", &policy]).await;
+    cluster.cli("policy apply").arg(&policy).ok().await;
 }
 
 /// It does not know the new package yet.

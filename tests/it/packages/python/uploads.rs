@@ -158,7 +158,7 @@ async fn jobs_exchange_their_identity_token_as_on_the_public_index() {
     let kit = |version| Wheel::new("acme-kit", version);
     admin.publish(&kit("1.0")).await.expect_ok("a package");
     let trust = ["trust", "gitlab", "acme/kit", "--package", "pypi:acme-kit"];
-    cluster.command(&trust).await;
+    cluster.cli(&trust).ok().await;
 
     let anonymous = admin.with_token(NO_TOKEN);
     let audience = anonymous.get("/_/oidc/audience").await.expect_ok("the audience").json();

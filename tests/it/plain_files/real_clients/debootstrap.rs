@@ -24,7 +24,7 @@ async fn debootstrap_works_without_the_upstream() {
         serving_files(1).set("upstream.debian", offline).start(),
     );
     let network = unconnected.with(&open.public_url).with(&closed.public_url);
-    let rules = open.command(&["policy", "show"]).await;
+    let rules = open.cli("policy show").ok().await;
     assert!(rules.contains("a day old"), "{rules}");
 
     let first = bootstrap(network.user("first"), &open).await;
@@ -42,8 +42,8 @@ async fn debootstrap_works_without_the_upstream() {
     upstream.fail(UpstreamFault::Down);
     let importing = async {
         let bundle = scratch.path().join("bundle.tar").display().to_string();
-        open.command(&["upstream", "export", "--to", &bundle]).await;
-        closed.command(&["upstream", "import", &bundle]).await;
+        open.cli("upstream export --to").arg(&bundle).ok().await;
+        closed.cli("upstream import").arg(&bundle).ok().await;
         bootstrap(network.user("air-gapped"), &closed).await
     };
     let (in_an_outage, from_a_bundle) =

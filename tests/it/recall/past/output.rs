@@ -3,9 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use cratekeeper_tests::{
-    Cluster, NpmPackage, OsvReport, Outcome, Reply, Upstream, ago, cratekeeper,
-};
+use cratekeeper_tests::{Cli, Cluster, NpmPackage, OsvReport, Outcome, Reply, Upstream, ago};
 use serde_json::{Value, json};
 
 use crate::recall::{Company, Services};
@@ -84,9 +82,7 @@ async fn a_dry_run_shows_attacks_costs_and_what_it_leaves_out() {
 async fn dry_run(cluster: &Cluster, options: &[&str]) -> Outcome {
     let file = cluster.scratch.path().join("new.toml");
     fs::write(&file, POLICY).expect("the test's directory is writable");
-    let mut command = cluster.tool(&["policy", "apply", &file.display().to_string(), "--dry-run"]);
-    let output = command.args(options).output().await;
-    output.expect("the binary starts").into()
+    cluster.faulty_cli("policy apply --dry-run").arg(file).args(options).run().await
 }
 
 async fn mistakes_are_explained(company: &Company) {
@@ -100,7 +96,7 @@ async fn mistakes_are_explained(company: &Company) {
         assert!(!success && stderr.contains(expected), "{stderr}");
     }
     let for_real = ["policy", "apply", "new.toml", "--since", "30d"];
-    let refused = cluster.refused_command(&for_real).await;
+    let refused = cluster.cli(&for_real).fails().await;
     assert!(refused.contains("--dry-run"), "{refused}");
     let same = cluster.apply_policy("rule = []", &["--dry-run", "--since", "1d"]).await;
     assert!(same.contains("nothing to try on the past"), "{same}");
@@ -121,11 +117,10 @@ async fn an_older_registry_is_noticed(cluster: &Cluster) {
     let policy = Reply::json(200, &json!({"rule": []}));
     older.reply("/api/v1/policy", policy.header("etag", "\"1\""));
     older.reply(REPLAY, Reply::json(200, &json!({"refused": [], "total": 0})));
-    let mut command = tokio::process::Command::new(cratekeeper());
-    command
+    let stderr = Cli::new("policy apply new.toml --dry-run --since 30d")
+        .args(["--server", &older.url(), "--token-file", "admin-token"])
         .current_dir(cluster.scratch.path())
-        .args(["policy", "apply", "new.toml", "--dry-run", "--since", "30d"])
-        .args(["--server", &older.url(), "--token-file", "admin-token"]);
-    let Outcome { success, stderr, .. } = command.output().await.expect("the binary starts").into();
-    assert!(!success && stderr.contains("too old for `--since`"), "{stderr}");
+        .fails()
+        .await;
+    assert!(stderr.contains("too old for `--since`"), "{stderr}");
 }
