@@ -161,7 +161,7 @@ async fn no_release_is_missed_behind_51_000_newer_uploads() {
     let all: Value = serde_json::from_str(&succeeds(&cluster, &arguments).await).unwrap();
     assert_eq!(sizes(&all), [(2, 0), (17_000, 0)]);
     for summary in [&short, &all].map(|answer| answer["summary"].to_string()) {
-        let counts = "2 releases are affected. For 17000 releases, it is not known.";
+        let counts = "2 releases are affected. For 17,000 releases, it is not known.";
         assert!(summary.contains(counts), "{summary}");
     }
     let reports = all["withdrawal"]["releases"].as_array().unwrap();

@@ -1,7 +1,7 @@
 //! Fuzzes the paths below old addresses.
 
 #[expect(unreachable_pub, reason = "the file belongs to another crate")]
-#[path = "../../../crates/cratekeeper-services/src/listen/old_addresses/paths.rs"]
+#[path = "../../../crates/cratekeeper-services/src/addresses/old_addresses/paths.rs"]
 mod paths;
 
 use cratekeeper_domain::Format;
