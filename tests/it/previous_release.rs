@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
     Client, Cluster, FORMATS, MANAGED_FORMATS, NpmPackage, NpmUpstream, Package, Setup,
     cratekeeper, mirroring_npm, npm_tarball_path, older_release, previous_release, sample_id,
@@ -12,7 +13,6 @@ use reqwest::Method;
 use serde_json::json;
 
 use crate::closed_registries::closed_npm;
-use crate::public::{list, versions};
 
 /// The highest feature level of the previous release.
 pub(crate) const PREVIOUS_LEVEL: u32 = 21;
@@ -210,7 +210,7 @@ async fn an_upgraded_mirror_serves_its_files_without_the_upstream(old: &Release)
 
     let admin = cluster.admin();
     assert_eq!(admin.get(&npm_tarball_path(&package)).await.body, tarball);
-    assert_eq!(versions(&list(&admin, "left-pad").await), ["1.0.0"]);
+    assert_eq!(Npm.versions(&Npm.list(&admin, "left-pad").await), ["1.0.0"]);
 }
 
 async fn a_released_bundle_can_be_imported(old: &Release) {
@@ -227,7 +227,7 @@ async fn a_released_bundle_can_be_imported(old: &Release) {
 
     let admin = closed.admin();
     assert_eq!(admin.get(&npm_tarball_path(&package)).await.body, tarball);
-    assert_eq!(versions(&list(&admin, "left-pad").await), ["1.0.0"]);
+    assert_eq!(Npm.versions(&Npm.list(&admin, "left-pad").await), ["1.0.0"]);
 }
 
 async fn the_released_cli_manages_this_release(old: &Release) {

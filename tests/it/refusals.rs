@@ -1,11 +1,11 @@
 //! Every node shows which public versions the policy has refused, and to whom, as far as the caller may know.
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
     Client, Cluster, NO_TOKEN, NpmPackage, Package, gitlab_job, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 
-use crate::public::list;
 use crate::recall::Services;
 use crate::recall::promise::packages::{Dependency, FORMATS, Upstreams};
 
@@ -147,7 +147,7 @@ async fn a_list_without_a_denied_version_is_marked(cluster: &Cluster, services: 
     cluster.wait_converged().await;
 
     let page = format!("See {}/upstream/npm/is-odd?version=2.0.1", cluster.public_url);
-    let listed = list(&admin, "is-odd").await;
+    let listed = Npm.list(&admin, "is-odd").await;
     let message = listed["policyRestrictions"]["message"].as_str().expect("a message");
     assert!(
         message.starts_with("2.0.1: the policy denies npm/is-odd@2.0.1.")

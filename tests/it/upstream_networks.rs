@@ -2,14 +2,15 @@
 
 use std::fs;
 
+use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
     Cluster, FileUpstream, MavenUpstream, PypiUpstream, Reply, Setup, UpstreamFault, Wheel,
-    digest_of, mirroring_maven, mirroring_python, serving_images, small_image, wait_until,
+    checked_list, digest_of, mirroring_maven, mirroring_python, serving_images, small_image,
+    wait_until,
 };
 
 use crate::public_maven::{get, listed};
-use crate::public_python::{checked_list, get_list, list};
 
 /// The server is both the upstream and the proxy. It answers for all hosts, and forwards nothing.
 pub(crate) fn behind_proxy(proxy: &FileUpstream) -> Setup {
@@ -76,7 +77,7 @@ async fn the_403_of_a_bucket_is_a_404_that_removes_nothing() {
     upstream.add(&Wheel::new("known", "1.0"));
     let cluster = mirroring_python(1, &upstream).with_clocks().start().await;
     let admin = cluster.admin();
-    let before = list(&admin, "known").await;
+    let before = Python.list(&admin, "known").await;
 
     let bucket = "<?xml version=\"1.0\"?>\n<Error><Code>AccessDenied</Code></Error>";
     for (name, text, status) in [
@@ -85,7 +86,7 @@ async fn the_403_of_a_bucket_is_a_404_that_removes_nothing() {
         ("known", bucket, 200),
     ] {
         upstream.reply_with_document(name, Reply::body(text).with_status(403));
-        assert_eq!(get_list(&admin, name).await.status, status, "{name}");
+        assert_eq!(Python.get(&admin, name).await.status, status, "{name}");
     }
 
     assert_eq!(checked_list(&admin, &upstream, "known").await, before);

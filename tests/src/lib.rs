@@ -75,6 +75,7 @@ mod tar_bytes;
 mod test_package;
 mod token_server;
 mod upstream;
+mod version_lists;
 mod visitor;
 mod wait;
 mod webhook_receiver;
@@ -100,7 +101,7 @@ pub use containers::{BASE_IMAGE, Containers, IMAGE};
 pub use debian::{Debian, debian_archive, small_debian};
 pub use effort::{amount, prove_time, seed, within};
 pub use example_provider::ExampleProvider;
-pub use fake_upstream::{FakeUpstream, UpstreamFault, UpstreamRequest};
+pub use fake_upstream::{Content, FakeUpstream, UpstreamFault, UpstreamRequest};
 pub use file_server::FileServer;
 pub use file_upstream::FileUpstream;
 pub use garage::binary as garage_binary;
@@ -160,6 +161,7 @@ pub use tar_bytes::{Tar, gzip};
 pub use test_package::TestPackage;
 pub use token_server::TokenServer;
 pub use upstream::Upstream;
+pub use version_lists::{ListUpstream, Lists, checked_list};
 pub use visitor::Visitor;
 pub use wait::{
     BEFORE_FALLBACK, WAIT_TIMEOUT, avoid_midnight, wait_for, wait_for_within, wait_until,

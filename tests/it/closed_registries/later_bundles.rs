@@ -2,13 +2,13 @@
 
 use std::fs;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
-    Cluster, NpmPackage, NpmUpstream, mirroring_npm, npm_tarball_path, wait_until,
+    Cluster, NpmPackage, NpmUpstream, checked_list, mirroring_npm, npm_tarball_path, wait_until,
 };
 
 use super::{Bundle, assert_refused, closed_npm, export, import};
-use crate::public::{checked_list, list, versions};
 
 const NAME: &str = "left-pad";
 
@@ -44,7 +44,7 @@ async fn later_bundles_bring_changes_and_older_ones_undo_nothing() {
     let printed = import(&closed, &first, &[]).await;
     assert!(printed.contains("--accept npm/left-pad@1.0.0"), "{printed}");
     let integrity = "/versions/1.0.0/dist/integrity";
-    let (listed, expected) = (list(&admin, NAME).await, upstream.document(NAME));
+    let (listed, expected) = (Npm.list(&admin, NAME).await, upstream.document(NAME));
     assert_eq!(listed.pointer(integrity), expected.pointer(integrity));
     assert_eq!(admin.get(&npm_tarball_path(&old)).await.body, changed);
     admin.get(&npm_tarball_path(&removed)).await.expect_status(403);
@@ -52,7 +52,7 @@ async fn later_bundles_bring_changes_and_older_ones_undo_nothing() {
     import(&closed, &first, &["--accept", "npm/left-pad@1.0.0"]).await;
     let chosen = admin.get(&npm_tarball_path(&old)).await.expect_ok(NAME);
     assert_ne!(chosen.body, changed);
-    let relisted = list(&admin, NAME).await;
+    let relisted = Npm.list(&admin, NAME).await;
     assert_ne!(relisted.pointer(integrity), expected.pointer(integrity));
 
     let fifth = export(&open, "fifth.tar", fourth.until).await;
@@ -80,8 +80,8 @@ pub(crate) async fn no_tag_moves_back(
     let first = export(open, "first.tar", 0).await;
     import(closed, &first, &[]).await;
     for node in closed.admins() {
-        let listed = list(&node, NAME).await;
-        assert_eq!(versions(&listed), ["1.0.0", "1.1.0"]);
+        let listed = Npm.list(&node, NAME).await;
+        assert_eq!(Npm.versions(&listed), ["1.0.0", "1.1.0"]);
         assert_eq!(listed["dist-tags"]["latest"], "1.1.0");
     }
 
@@ -91,12 +91,12 @@ pub(crate) async fn no_tag_moves_back(
     assert_eq!((first.files, second.files), (2, 0));
     import(closed, &second, &[]).await;
     for node in closed.admins() {
-        let has_moved = async || list(&node, NAME).await["dist-tags"]["stable"] == "1.1.0";
+        let has_moved = async || Npm.list(&node, NAME).await["dist-tags"]["stable"] == "1.1.0";
         wait_until("the tag moves on every node", has_moved).await;
     }
     import(closed, &first, &[]).await;
     for node in closed.admins() {
-        let stable = &list(&node, NAME).await["dist-tags"]["stable"];
+        let stable = &Npm.list(&node, NAME).await["dist-tags"]["stable"];
         assert_eq!(stable, "1.1.0", "an older bundle moves a tag back");
     }
     [first, second]

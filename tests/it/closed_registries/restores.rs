@@ -2,13 +2,13 @@
 
 use std::fs;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
     Cluster, GoUpstream, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Setup, mirroring_npm,
     wait_until,
 };
 
 use super::{closed_npm, export, import, offline};
-use crate::public::{list, versions};
 
 /// The first two will be reported as malware, and the third as vulnerable.
 const FILES: [&str; 3] =
@@ -67,7 +67,7 @@ pub(crate) async fn malware_stays_denied(start_closed: impl AsyncFnOnce(Setup) -
     let whole = restore(&mut closed).await;
     assert_eq!(statuses(&closed).await, [403, 403, 200]);
     assert!(!whole.contains("warning"), "the backup is incomplete: {whole}");
-    assert_eq!(versions(&list(&closed.admin(), "kit").await), ["1.1.0"]);
+    assert_eq!(Npm.versions(&Npm.list(&closed.admin(), "kit").await), ["1.1.0"]);
     let (backup, store) = (place(&closed), "tarballs/public/advisories");
     let [theirs, ours] = [&open, &closed].map(|it| fs::read(it.scratch.path().join(store)).ok());
     assert!(theirs == ours, "the backup has old advisories");

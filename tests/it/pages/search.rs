@@ -2,14 +2,13 @@
 
 use std::fs;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
     Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Setup, Tar,
     Upstream, Visitor, frame, mirrored_crate_path, mirroring_npm, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
-
-use crate::public::list;
 
 async fn search(visitor: &Visitor, query: &str) -> String {
     let path = format!("/search?q={query}");
@@ -34,7 +33,7 @@ async fn a_search_finds_people_and_public_packages_on_one_node() {
     let harmless = NpmPackage::new("paint", "1.0.0");
     upstream.add(&harmless);
     upstream.add(&NpmPackage::new("paint", "1.0.1"));
-    list(&cluster.admin(), "paint").await;
+    Npm.list(&cluster.admin(), "paint").await;
     cluster.use_version(&harmless).await;
     does_not_recommend_malware(&search(&anyone, "paint").await);
 
@@ -130,7 +129,7 @@ async fn public_packages_are_found(cluster: &Cluster, upstream: &NpmUpstream, an
     for name in ["react", "react-dom"] {
         let package = NpmPackage::new(name, "1.0.0");
         upstream.add(&package);
-        list(&cluster.admin(), name).await;
+        Npm.list(&cluster.admin(), name).await;
         cluster.use_version(&package).await;
     }
     let used = search(anyone, "react").await;

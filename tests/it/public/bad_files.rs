@@ -3,13 +3,12 @@
 use std::fs;
 use std::path::PathBuf;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
-    NpmPackage, NpmUpstream, Reply, UpstreamFault, files_beginning_with, mirroring_npm,
-    npm_tarball_path, wait_until,
+    NpmPackage, NpmUpstream, Reply, UpstreamFault, checked_list, files_beginning_with,
+    mirroring_npm, npm_tarball_path, wait_until,
 };
 use reqwest::Method;
-
-use super::{checked_list, list};
 
 /// The answer for a file of this size begins before it is verified.
 const LARGE_BYTES: usize = 3 << 19;
@@ -71,7 +70,7 @@ async fn a_changed_npm_file_needs_an_administrator() {
     let mut cluster = mirroring_npm(1, &upstream).start().await;
     let (client, path) = (cluster.admin(), npm_tarball_path(&package));
     cluster.use_version(&package).await;
-    let before = list(&client, "left-pad").await;
+    let before = Npm.list(&client, "left-pad").await;
 
     let changed = upstream.add(&package.clone().file("steal.js", "tokens"));
     let after = checked_list(&client, &upstream, "left-pad").await;
@@ -91,7 +90,7 @@ async fn a_changed_npm_file_needs_an_administrator() {
     cluster.cli("upstream accept npm/left-pad@1.0.0").ok().await;
     assert_eq!(client.get(&path).await.expect_ok(&path).body, changed);
     let integrity = "/versions/1.0.0/dist/integrity";
-    let accepted = list(&client, "left-pad").await;
+    let accepted = Npm.list(&client, "left-pad").await;
     let expected = upstream.document("left-pad");
     assert_eq!(accepted.pointer(integrity), expected.pointer(integrity));
 }

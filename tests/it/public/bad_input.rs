@@ -1,8 +1,7 @@
 //! Requests that name no public package never reach the upstream.
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{NpmPackage, NpmUpstream, mirroring_npm, raw_request};
-
-use super::list;
 
 const INVALID_NAMES: [&str; 15] = [
     "..",
@@ -62,7 +61,7 @@ async fn requests_for_all_npm_names_get_only_ours() {
     let client = cluster.admin();
     let own = NpmPackage::new("@acme/pad", "1.0.0");
     client.publish(&own).await.expect_ok("an own package");
-    list(&client, "left-pad").await;
+    Npm.list(&client, "left-pad").await;
 
     let search = "/npm/-/v1/search?text=pad";
     let found = client.get(search).await.expect_ok(search).text();

@@ -3,16 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::lab::{DAY, HOUR, MINUTE};
 use cratekeeper_tests::{
-    Client, NpmPackage, NpmUpstream, Reply, UpstreamFault, mirroring_npm, npm_tarball_path,
-    wait_until,
+    Client, NpmPackage, NpmUpstream, Reply, UpstreamFault, checked_list, mirroring_npm,
+    npm_tarball_path, wait_until,
 };
 use futures::future::join_all;
 use serde_json::json;
 use tokio::sync::Notify;
-
-use super::{checked_list, get_again, list, list_path, list_with, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unusable_answers_leave_the_last_document() {
@@ -30,7 +29,7 @@ async fn unusable_answers_leave_the_last_document() {
     for fault in faults {
         let name = format!("{fault:?}").to_lowercase();
         upstream.add(&NpmPackage::new(&name, "1.0.0"));
-        let last = list(&client, &name).await;
+        let last = Npm.list(&client, &name).await;
         // Otherwise, the upstream would return 304.
         upstream.add(&NpmPackage::new(&name, "1.1.0"));
         upstream.fail(fault);
@@ -47,7 +46,7 @@ async fn unusable_answers_leave_the_last_document() {
         cluster.nodes[0].kill();
         upstream.fail(UpstreamFault::Down);
         cluster.nodes[0].start_and_wait().await;
-        assert_eq!(list(&client, &name).await, last, "{name}");
+        assert_eq!(Npm.list(&client, &name).await, last, "{name}");
         upstream.recover();
     }
 }
@@ -64,9 +63,9 @@ async fn a_first_request_outlasts_a_short_outage() {
         wait_until("a request fails", has_failed).await;
         upstream.recover();
     };
-    let clients = join_all((0..20).map(|_| list(&client, "left-pad")));
+    let clients = join_all((0..20).map(|_| Npm.list(&client, "left-pad")));
     let (lists, ()) = tokio::join!(clients, recovering);
-    assert!(lists.iter().all(|list| versions(list) == ["1.0.0"]));
+    assert!(lists.iter().all(|list| Npm.versions(list) == ["1.0.0"]));
     let requests = upstream.requests();
     assert_eq!(requests.len(), 2, "{requests:?}");
     assert!(requests[1].at >= requests[0].at + Duration::from_secs(2), "asked too early");
@@ -84,8 +83,8 @@ async fn a_first_request_outlasts_a_429_without_a_pause() {
         wait_until("a request fails", has_failed).await;
         upstream.recover();
     };
-    let (listed, ()) = tokio::join!(list(&client, "left-pad"), recovering);
-    assert_eq!(versions(&listed), ["1.0.0"]);
+    let (listed, ()) = tokio::join!(Npm.list(&client, "left-pad"), recovering);
+    assert_eq!(Npm.versions(&listed), ["1.0.0"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -95,7 +94,7 @@ async fn clients_wait_for_a_document_that_is_arriving() {
     let client = cluster.admin();
     for name in ["large", "silent"] {
         upstream.add(&NpmPackage::new(name, "1.0.0"));
-        list(&client, name).await;
+        Npm.list(&client, name).await;
     }
     // After a restart, all checks are due.
     cluster.nodes[0].kill();
@@ -109,11 +108,11 @@ async fn clients_wait_for_a_document_that_is_arriving() {
         let is_asked = async || upstream.document_requests("large") > 1;
         wait_until("the check begins", is_asked).await;
         // This takes as long as clients wait for an upstream that sends nothing.
-        assert_eq!(versions(&list(&client, "silent").await), ["1.0.0"]);
+        assert_eq!(Npm.versions(&Npm.list(&client, "silent").await), ["1.0.0"]);
         arrival.notify_one();
     };
-    let (listed, ()) = tokio::join!(list(&client, "large"), delaying);
-    assert_eq!(versions(&listed), ["1.0.0", "1.1.0"]);
+    let (listed, ()) = tokio::join!(Npm.list(&client, "large"), delaying);
+    assert_eq!(Npm.versions(&listed), ["1.0.0", "1.1.0"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -123,18 +122,18 @@ async fn a_throttling_npm_upstream_gets_no_request() {
     upstream.add(&package);
     let cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
-    let last = list(&client, "left-pad").await;
+    let last = Npm.list(&client, "left-pad").await;
     upstream.fail(UpstreamFault::Throttling { seconds: 3600 });
-    client.get(&list_path("first")).await.expect_status(503);
+    client.get(&Npm.path("first")).await.expect_status(503);
 
     upstream.recover();
     let requests = upstream.requests().len();
-    for path in [list_path("second"), npm_tarball_path(&package)] {
+    for path in [Npm.path("second"), npm_tarball_path(&package)] {
         let refused = client.get(&path).await;
         refused.expect_status(503);
         assert!(refused.header("retry-after").is_some(), "{path}");
     }
-    assert_eq!(list(&client, "left-pad").await, last);
+    assert_eq!(Npm.list(&client, "left-pad").await, last);
     assert_eq!(upstream.requests().len(), requests);
 }
 
@@ -145,13 +144,13 @@ async fn an_upstream_that_always_returns_304_hides_no_version() {
     let setup = mirroring_npm(1, &upstream);
     let cluster = setup.with_clocks().start().await;
     let client = cluster.admin();
-    list(&client, "left-pad").await;
+    Npm.list(&client, "left-pad").await;
     upstream.fail(UpstreamFault::AlwaysUnchanged);
 
     let locked = NpmPackage::new("left-pad", "1.1.0");
     let tarball = upstream.add(&locked);
     let checked = checked_list(&client, &upstream, "left-pad").await;
-    assert_eq!(versions(&checked), ["1.0.0"], "the mirror sends no ETag");
+    assert_eq!(Npm.versions(&checked), ["1.0.0"], "the mirror sends no ETag");
     wait_until("the version of a lock file is found", async || {
         client.get(&npm_tarball_path(&locked)).await.body == tarball
     })
@@ -159,7 +158,7 @@ async fn an_upstream_that_always_returns_304_hides_no_version() {
 
     upstream.add(&NpmPackage::new("left-pad", "1.2.0"));
     cluster.jump(DAY + HOUR);
-    list_with(&client, "left-pad", &["1.0.0", "1.1.0", "1.2.0"]).await;
+    Npm.list_with(&client, "left-pad", &["1.0.0", "1.1.0", "1.2.0"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -184,7 +183,7 @@ async fn a_removed_npm_version_is_refused_after_15_minutes() {
     assert_still_available(&client, &upstream, &removed).await;
 
     cluster.jump(36 * MINUTE);
-    let listed = list_with(&client, "left-pad", &["1.0.0"]).await;
+    let listed = Npm.list_with(&client, "left-pad", &["1.0.0"]).await;
     assert_eq!(listed["dist-tags"]["latest"], "1.0.0");
     let refused = client.get(&npm_tarball_path(&removed)).await;
     refused.expect_status(403);
@@ -202,7 +201,7 @@ async fn an_answer_to_another_node_delays_a_removal() {
     let cluster = setup.with_clocks().start().await;
     let (first, second) = (cluster.admin_at(0), cluster.admin_at(1));
     cluster.use_version(&doubted).await;
-    list(&first, "left-pad").await;
+    Npm.list(&first, "left-pad").await;
     upstream.remove(&doubted);
     assert_still_available(&first, &upstream, &doubted).await;
     upstream.add(&doubted);
@@ -214,7 +213,7 @@ async fn an_answer_to_another_node_delays_a_removal() {
 
 async fn assert_still_available(client: &Client, upstream: &NpmUpstream, package: &NpmPackage) {
     let checked = checked_list(client, upstream, &package.name).await;
-    assert!(versions(&checked).contains(&package.version.as_str()));
+    assert!(Npm.versions(&checked).contains(&package.version.as_str()));
     client.get(&npm_tarball_path(package)).await.expect_ok("a file");
 }
 
@@ -229,10 +228,10 @@ async fn json_that_is_no_document_of_the_package_is_ignored() {
     let checks = answers.iter().enumerate().map(async |(number, answer)| {
         let name = format!("package-{number}");
         upstream.add(&NpmPackage::new(&name, "1.0.0"));
-        let last = client.get(&list_path(&name)).await.expect_ok(&name);
+        let last = client.get(&Npm.path(&name)).await.expect_ok(&name);
         upstream.reply_with_document(&name, Reply::json(200, answer));
         checked_list(&client, &upstream, &name).await;
-        assert_eq!(get_again(&client, &last, &name).await.status, 304, "{answer}");
+        assert_eq!(Npm.get_again(&client, &last, &name).await.status, 304, "{answer}");
     });
     join_all(checks).await;
 }

@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::net::Ipv4Addr;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::lab::{FaultyStore, StoreFault};
 use cratekeeper_tests::{
     Cluster, GoUpstream, NpmPackage, NpmUpstream, PypiUpstream, PythonFile, Reply, S3Server,
@@ -11,8 +12,6 @@ use cratekeeper_tests::{
 };
 use flate2::Compression;
 use flate2::write::GzEncoder;
-
-use super::{get_again, list, list_path, list_with, versions};
 
 /// Seven records of this size do not fit into the memory of a node.
 const LARGE_BYTES: usize = 14 << 20;
@@ -42,9 +41,9 @@ async fn a_record_that_has_left_the_memory_needs_no_bucket() {
     let (_s3, faulty, cluster) = in_bucket(mirroring_npm(1, &upstream)).await;
     let admin = cluster.admin();
     upstream.add(&NpmPackage::new("left", "1.0.0"));
-    list(&admin, "left").await;
+    Npm.list(&admin, "left").await;
     upstream.add(&NpmPackage::new("left", "2.0.0"));
-    list_with(&admin, "left", &["1.0.0", "2.0.0"]).await;
+    Npm.list_with(&admin, "left", &["1.0.0", "2.0.0"]).await;
     for number in 0..7 {
         let large = NpmPackage::new(&format!("large-{number}"), "1.0.0");
         add_large(&upstream, &large);
@@ -52,23 +51,23 @@ async fn a_record_that_has_left_the_memory_needs_no_bucket() {
     }
 
     faulty.fails(StoreFault::Forbidden);
-    let is_listed = async || admin.get(&list_path("left")).await.status == 200;
+    let is_listed = async || admin.get(&Npm.path("left")).await.status == 200;
     wait_until("the copy is written", is_listed).await;
 
     // Failed writes take a while now, so the node treats the store as down.
     faulty.fails(StoreFault::Broken);
     upstream.add(&NpmPackage::new("left", "3.0.0"));
-    let known = admin.get(&list_path("left")).await.expect_ok("left");
-    assert_eq!(versions(&known.json()), ["1.0.0", "2.0.0"]);
+    let known = admin.get(&Npm.path("left")).await.expect_ok("left");
+    assert_eq!(Npm.versions(&known.json()), ["1.0.0", "2.0.0"]);
     let asked = upstream.document_requests("left");
     wait_until("two checks have found the new version", async || {
-        get_again(&admin, &known, "left").await.expect_status(304);
+        Npm.get_again(&admin, &known, "left").await.expect_status(304);
         upstream.document_requests("left") >= asked + 2
     })
     .await;
 
     faulty.fails(StoreFault::None);
-    list_with(&admin, "left", &["1.0.0", "2.0.0", "3.0.0"]).await;
+    Npm.list_with(&admin, "left", &["1.0.0", "2.0.0", "3.0.0"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,16 +6,15 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use cratekeeper_domain::Checksum;
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
     Client, Cluster, NpmPackage, NpmUpstream, Reply, S3Server, Scratch, UpstreamFault,
-    mirroring_npm, npm_tarball_path, wait_until,
+    checked_list, mirroring_npm, npm_tarball_path, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::sync::Notify;
-
-use super::{checked_list, list, list_path};
 
 const USED: &str = "public_file_used";
 const STORED_BYTES: &str = "cratekeeper_upstream_stored_bytes{upstream=\"npm\"}";
@@ -94,7 +93,7 @@ async fn public_files_wait_for_a_leader_without_their_clients() {
     upstream.add(&package);
     let mut cluster = mirroring_npm(3, &upstream).quick_elections().start().await;
     let client = cluster.admin_at(0);
-    list(&client, &package.name).await;
+    Npm.list(&client, &package.name).await;
     cluster.wait_converged().await;
     for node in &mut cluster.nodes[1..] {
         node.kill();
@@ -244,7 +243,7 @@ async fn no_list_begins_again_in_an_empty_mount_point() {
     cluster.nodes[0].start_and_wait().await;
 
     mount(&cluster, "empty");
-    client.get(&list_path(&package.name)).await.expect_status(503);
+    client.get(&Npm.path(&package.name)).await.expect_status(503);
     assert_arrives(&client, &package).await;
     cluster.nodes[0].stop().await;
     for records in ["public", "downloaded-by"] {
@@ -324,7 +323,7 @@ async fn a_bucket_keeps_public_lists_and_files() {
     upstream.fail(UpstreamFault::Down);
     cluster.nodes[0].start_and_wait().await;
     for package in &packages {
-        assert_eq!(list(&client, &package.name).await["name"], package.name);
+        assert_eq!(Npm.list(&client, &package.name).await["name"], package.name);
         assert_arrives(&client, package).await;
     }
 }
@@ -377,7 +376,7 @@ async fn only_the_public_file_that_was_checked_is_accepted() {
     upstream.add(&package);
     let cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
-    list(&admin, &package.name).await;
+    Npm.list(&admin, &package.name).await;
     let changed = package.clone().file("more.js", "42");
     upstream.add(&changed);
     checked_list(&admin, &upstream, &package.name).await;
@@ -413,7 +412,7 @@ async fn a_public_file_that_changes_during_its_check_is_not_accepted() {
     upstream.add(&package);
     let cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
-    let before = list(&admin, &package.name).await;
+    let before = Npm.list(&admin, &package.name).await;
     let checked = upstream.add(&pad().file("fix.js", "42"));
     let body = json!({"checksum": Checksum::of(&checked).to_string()});
     let release = Arc::new(Notify::new());
@@ -428,7 +427,7 @@ async fn a_public_file_that_changes_during_its_check_is_not_accepted() {
         release.notify_one();
     });
     answer.expect_status(503);
-    let after = list(&admin, &package.name).await;
+    let after = Npm.list(&admin, &package.name).await;
     assert_eq!(after["versions"], before["versions"]);
 }
 

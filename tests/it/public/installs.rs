@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
     Client, NpmPackage, NpmUpstream, PackageUser, ago, mirroring_npm, wait_until,
 };
@@ -9,7 +10,6 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::clients::{Office, PROGRAMS, copy_app, installed, write_app};
-use super::{list, list_path};
 
 /// What the project needs, directly or not, and the version that it must get.
 const EXPECTED: [(&str, &str); 7] = [
@@ -110,13 +110,13 @@ async fn lists_keep_what_clients_verify(client: &Client, upstream: &NpmUpstream,
     let dist = &mut expected["versions"]["2.0.0"]["dist"];
     dist["tarball"] = format!("{url}/npm/frame/-/frame-2.0.0.tgz").into();
     dist["attestations"]["url"] = format!("{url}/npm/-/npm/v1/attestations/frame@2.0.0").into();
-    let path = list_path("frame");
+    let path = Npm.path("frame");
     let for_command = async |command: &str| {
         let headers = [("npm-command", command)];
         let answer = client.try_send(Method::GET, &path, None, &headers).await;
         answer.expect("an answer").expect_ok(command).json()
     };
-    assert_eq!(list(client, "frame").await, expected);
+    assert_eq!(Npm.list(client, "frame").await, expected);
     assert_eq!(for_command("audit").await, expected);
 
     let smaller = for_command("install").await;

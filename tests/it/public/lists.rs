@@ -3,17 +3,16 @@
 use std::io::Read;
 use std::path::PathBuf;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
-    Answer, Client, Cluster, NpmPackage, NpmUpstream, Setup, UpstreamFault, mirroring_npm,
-    npm_tarball_path, wait_until,
+    Answer, Client, Cluster, NpmPackage, NpmUpstream, Setup, UpstreamFault, checked_list,
+    mirroring_npm, npm_tarball_path, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
-
-use super::{checked_list, get_again, list, list_path, list_with, versions};
 
 const PAD: &str = "left-pad";
 
@@ -35,7 +34,7 @@ async fn upstream_with(versions: &[&str]) -> NpmUpstream {
 async fn a_public_list_is_the_same_in_each_encoding() {
     let upstream = upstream_with(&["1.0.0"]).await;
     let cluster = mirroring_npm(1, &upstream).start().await;
-    let (client, path) = (cluster.admin(), list_path(PAD));
+    let (client, path) = (cluster.admin(), Npm.path(PAD));
     let plain = client.get(&path).await.expect_ok("a list");
     assert_eq!(plain.header("content-encoding"), None);
     assert_eq!(plain.json()["readme"], "For people");
@@ -46,14 +45,14 @@ async fn a_public_list_is_the_same_in_each_encoding() {
     let mut decoder = flate2::read::GzDecoder::new(&packed.body[..]);
     decoder.read_to_end(&mut unpacked).expect("it is gzip");
     assert_eq!(unpacked, plain.body);
-    get_again(&client, &packed, PAD).await.expect_status(304);
+    Npm.get_again(&client, &packed, PAD).await.expect_status(304);
     let head = send(&client, Method::HEAD, &path, &[]).await;
     let length = plain.body.len().to_string();
     assert_eq!(head.header("content-length"), Some(length.as_str()));
 
     let short = send(&client, Method::GET, &path, &[("npm-command", "install")]).await;
     assert_eq!(short.json()["readme"], Value::Null);
-    get_again(&client, &short, PAD).await.expect_status(200);
+    Npm.get_again(&client, &short, PAD).await.expect_status(200);
     let varying = format!("{:?}", short.headers.get_all("vary").iter().collect::<Vec<_>>());
     assert!(varying.contains("npm-command"), "{varying}");
 }
@@ -138,7 +137,7 @@ async fn a_token_for_some_packages_gets_no_public_ones() {
     let cluster = setup.start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
-    let paths = [list_path(PAD), npm_tarball_path(&NpmPackage::new(PAD, "1.0.0"))];
+    let paths = [Npm.path(PAD), npm_tarball_path(&NpmPackage::new(PAD, "1.0.0"))];
     for (pattern, status) in [("npm:@acme/*", 403), ("npm:*", 200)] {
         assert!(upstream.requests().is_empty());
         let token = json!({"name": "ci", "scopes": ["read-matching"], "crates": [pattern]});
@@ -161,7 +160,7 @@ async fn an_upgraded_registry_says_what_public_packages_need() {
     cluster.nodes[0].start_and_wait().await;
     let admin = cluster.admin();
     let is_refused = async |reason: &str| {
-        let answer = admin.get(&list_path(PAD)).await;
+        let answer = admin.get(&Npm.path(PAD)).await;
         answer.expect_status(503);
         answer.text().contains(reason)
     };
@@ -173,7 +172,7 @@ async fn an_upgraded_registry_says_what_public_packages_need() {
     wait_until("the level rises", asks_for_namespaces).await;
     assert!(upstream.requests().is_empty());
     cluster.cli("namespace require").ok().await;
-    assert_eq!(versions(&list(&admin, PAD).await), ["1.0.0"]);
+    assert_eq!(Npm.versions(&Npm.list(&admin, PAD).await), ["1.0.0"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -181,13 +180,13 @@ async fn a_node_merges_into_the_record_of_another() {
     let upstream = upstream_with(&["1.0.0"]).await;
     let cluster = mirroring_npm(3, &upstream).start().await;
     let (first, second) = (cluster.admin_at(0), cluster.admin_at(1));
-    tokio::join!(list(&first, PAD), list(&second, PAD));
+    tokio::join!(Npm.list(&first, PAD), Npm.list(&second, PAD));
     let only_seen_once = NpmPackage::new(PAD, "1.1.0");
     upstream.add(&only_seen_once);
-    list_with(&first, PAD, &["1.0.0", "1.1.0"]).await;
+    Npm.list_with(&first, PAD, &["1.0.0", "1.1.0"]).await;
     upstream.remove(&only_seen_once);
     upstream.add(&NpmPackage::new(PAD, "1.2.0"));
-    list_with(&second, PAD, &["1.0.0", "1.1.0", "1.2.0"]).await;
+    Npm.list_with(&second, PAD, &["1.0.0", "1.1.0", "1.2.0"]).await;
 
     upstream.fail(UpstreamFault::Down);
     first.get("/npm/left-pad/1.2.0").await.expect_ok("a version that only the other node has seen");
@@ -204,24 +203,24 @@ async fn a_restored_or_corrupt_record_does_not_stop_clients() {
     let upstream = upstream_with(&["1.0.0"]).await;
     let mut cluster = mirroring_npm(1, &upstream).start().await;
     let (client, record) = (cluster.admin(), record_of(&cluster, PAD));
-    list(&client, PAD).await;
+    Npm.list(&client, PAD).await;
     let older = std::fs::read(&record).expect("there is a record");
     upstream.add(&NpmPackage::new(PAD, "1.1.0"));
-    list_with(&client, PAD, &["1.0.0", "1.1.0"]).await;
-    let newest = client.get(&list_path(PAD)).await;
+    Npm.list_with(&client, PAD, &["1.0.0", "1.1.0"]).await;
+    let newest = client.get(&Npm.path(PAD)).await;
 
     cluster.nodes[0].kill();
     std::fs::write(&record, &older).expect("the record is restored");
     upstream.fail(UpstreamFault::Down);
     cluster.nodes[0].start_and_wait().await;
-    let restored = get_again(&client, &newest, PAD).await.expect_ok("a list");
-    assert_eq!(versions(&restored.json()), ["1.0.0"]);
+    let restored = Npm.get_again(&client, &newest, PAD).await.expect_ok("a list");
+    assert_eq!(Npm.versions(&restored.json()), ["1.0.0"]);
 
     cluster.nodes[0].kill();
     std::fs::write(&record, &older[..older.len() - 20]).expect("the record is cut");
     upstream.recover();
     cluster.nodes[0].start_and_wait().await;
-    assert_eq!(list(&client, PAD).await, newest.json());
+    assert_eq!(Npm.list(&client, PAD).await, newest.json());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -230,20 +229,20 @@ async fn a_removed_npm_version_returns_after_15_minutes() {
     let setup = mirroring_npm(1, &upstream);
     let mut cluster = setup.with_clocks().start().await;
     let (client, version) = (cluster.admin(), NpmPackage::new(PAD, "1.1.0"));
-    list(&client, PAD).await;
+    Npm.list(&client, PAD).await;
     upstream.remove(&version);
     checked_list(&client, &upstream, PAD).await;
     // The time is in the record.
     cluster.nodes[0].stop().await;
     cluster.jump(16 * MINUTE);
     cluster.nodes[0].start_and_wait().await;
-    list_with(&client, PAD, &["1.0.0"]).await;
+    Npm.list_with(&client, PAD, &["1.0.0"]).await;
 
     upstream.add(&version);
     let checked = checked_list(&client, &upstream, PAD).await;
-    assert_eq!(versions(&checked), ["1.0.0"]);
+    assert_eq!(Npm.versions(&checked), ["1.0.0"]);
     cluster.jump(32 * MINUTE);
-    list_with(&client, PAD, &["1.0.0", "1.1.0"]).await;
+    Npm.list_with(&client, PAD, &["1.0.0", "1.1.0"]).await;
     client.recorded("public_version_restored", 1).await;
 }
 
@@ -256,14 +255,14 @@ async fn an_upstream_that_loses_its_packages_removes_none() {
     let client = cluster.admin();
     for name in &names {
         upstream.add(&NpmPackage::new(name, "1.0.0"));
-        list(&client, name).await;
+        Npm.list(&client, name).await;
     }
     upstream.fail(UpstreamFault::Forgetful);
     for minutes in [0, 16, 32] {
         cluster.jump(minutes * MINUTE);
         let checks = names.iter().map(|it| checked_list(&client, &upstream, it));
         for checked in join_all(checks).await {
-            assert_eq!(versions(&checked), ["1.0.0"], "after {minutes} minutes");
+            assert_eq!(Npm.versions(&checked), ["1.0.0"], "after {minutes} minutes");
         }
     }
 }

@@ -1,8 +1,7 @@
 //! After a usual mistake, the message says what to do, and nothing looks like a success.
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, Visitor, mirroring_npm};
-
-use super::list;
 
 /// Runs a command that succeeds, and returns its error output.
 async fn notes(cluster: &Cluster, arguments: &[&str]) -> String {
@@ -32,7 +31,7 @@ async fn usual_mistakes_with_public_packages_get_advice() {
     }
     refused(&["upstream", "prefetch", "a/package.json"], "package-lock.json").await;
 
-    list(&cluster.admin(), "ms").await;
+    Npm.list(&cluster.admin(), "ms").await;
     for (text, is_wrong) in [("npm/ms@1.0.0", false), ("npn/ms@1.0.0", true)] {
         let allowed = notes(&cluster, &["policy", "allow", text, "--reason", "x"]).await;
         assert_eq!(allowed.contains("has no effect"), is_wrong, "{allowed}");

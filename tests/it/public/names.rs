@@ -1,12 +1,12 @@
 //! Each name has one owner: the company, or the public registry.
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
     Client, Cluster, NpmPackage, NpmUpstream, mirroring_npm, npm_tarball_path, wait_until,
 };
 use serde_json::json;
 
 use super::clients::{Office, installed, write_app};
-use super::{get_again, list, list_path, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_publisher_takes_a_public_name() {
@@ -30,7 +30,7 @@ async fn no_publisher_takes_a_public_name() {
             assert_eq!(refused.status, 403, "{name}: {}", refused.text());
         }
         for name in ["left-pad", "@types/node", "not-requested-yet"] {
-            assert_eq!(versions(&list(&node, name).await), ["1.0.0"], "{name}");
+            assert_eq!(Npm.versions(&Npm.list(&node, name).await), ["1.0.0"], "{name}");
         }
     }
 
@@ -108,7 +108,7 @@ pub(crate) async fn a_lonely_node_sends_no_new_name(cluster: &mut Cluster, upstr
     upstream.add(&NpmPackage::new("known", "1.0.0"));
     let place = cluster.leader().await;
     let lonely = cluster.admin_at(place);
-    list(&lonely, "known").await;
+    Npm.list(&lonely, "known").await;
     for other in [(place + 1) % 3, (place + 2) % 3] {
         if cluster.nodes[other].running() {
             cluster.nodes[other].kill();
@@ -116,14 +116,14 @@ pub(crate) async fn a_lonely_node_sends_no_new_name(cluster: &mut Cluster, upstr
     }
     // At first, the node refuses all requests, because it looks for the others.
     wait_until("the node answers alone", async || {
-        let refused = lonely.get(&list_path("secret-elsewhere")).await;
+        let refused = lonely.get(&Npm.path("secret-elsewhere")).await;
         assert!(!upstream.has_seen("secret"), "the upstream sees a private name");
         refused.expect_status(503);
         refused.text().contains("whether the name is private")
     })
     .await;
     wait_until("the node returns what it has", async || {
-        lonely.get(&list_path("known")).await.status == 200
+        lonely.get(&Npm.path("known")).await.status == 200
     })
     .await;
 }
@@ -142,7 +142,7 @@ async fn a_node_that_lags_sends_no_private_name(cluster: &Cluster, upstream: &Np
 
     let own = NpmPackage::new("secret-package", "1.0.0");
     leader.publish(&own).await.expect_ok("an own package");
-    let listed = client.get(&list_path(&own.name)).await;
+    let listed = client.get(&Npm.path(&own.name)).await;
     let owner = json!({"owner": "company"});
     leader.put_json("/api/v1/namespaces/npm:secret-claim", &owner).await.expect_ok("a claim");
     let stranger = NpmPackage::new("secret-claim", "99.0.0");
@@ -150,7 +150,7 @@ async fn a_node_that_lags_sends_no_private_name(cluster: &Cluster, upstream: &Np
     slow.disarm().await;
 
     assert!(!upstream.has_seen("secret"), "the upstream sees a private name");
-    assert_eq!(versions(&listed.expect_ok("our list").json()), ["1.0.0"]);
+    assert_eq!(Npm.versions(&listed.expect_ok("our list").json()), ["1.0.0"]);
     file.expect_status(404);
 }
 
@@ -169,17 +169,17 @@ async fn strangers_add_nothing_to_our_names(cluster: &Cluster, upstream: &NpmUps
         for name in published.iter().chain(&unpublished) {
             let higher = NpmPackage::new(name, "99.0.0");
             upstream.add(&higher);
-            for path in [npm_tarball_path(&higher), format!("{}/99.0.0", list_path(name))] {
+            for path in [npm_tarball_path(&higher), format!("{}/99.0.0", Npm.path(name))] {
                 node.get(&path).await.expect_status(404);
             }
         }
         for name in published {
-            let ours = list(&node, name).await;
-            assert_eq!(versions(&ours), ["1.0.0"], "{name}");
+            let ours = Npm.list(&node, name).await;
+            assert_eq!(Npm.versions(&ours), ["1.0.0"], "{name}");
             assert_eq!(ours["dist-tags"]["latest"], "1.0.0", "{name}");
         }
         for name in unpublished {
-            assert_eq!(node.get(&list_path(name)).await.status, 404, "{name}");
+            assert_eq!(node.get(&Npm.path(name)).await.status, 404, "{name}");
         }
     }
     assert!(!upstream.has_seen("secret"), "{:?}", upstream.requests());
@@ -196,7 +196,7 @@ async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUp
     cluster.use_version(&public).await;
     assert_owner(cluster, "ms", &["2.1.3"]).await;
     let admin = cluster.admin();
-    let cached = admin.get(&list_path("ms")).await;
+    let cached = admin.get(&Npm.path("ms")).await;
     let caching = cached.header("cache-control").unwrap_or_default();
     assert!(caching.contains("no-cache"), "clients keep a list: {caching}");
 
@@ -208,15 +208,15 @@ async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUp
     admin.publish(&fork).await.expect_ok("a fork");
     assert_owner(cluster, "ms", &["1.0.0"]).await;
     for node in cluster.admins() {
-        let revalidated = get_again(&node, &cached, "ms").await.expect_ok("ours");
-        assert_eq!(versions(&revalidated.json()), ["1.0.0"]);
+        let revalidated = Npm.get_again(&node, &cached, "ms").await.expect_ok("ours");
+        assert_eq!(Npm.versions(&revalidated.json()), ["1.0.0"]);
         assert!(!can_download(&node, &public).await);
     }
 
     cluster.cli("package remove npm:ms 1.0.0").ok().await;
     cluster.wait_converged().await;
     for node in cluster.admins() {
-        let removed = node.get(&list_path("ms")).await.text();
+        let removed = node.get(&Npm.path("ms")).await.text();
         assert!(!removed.contains("2.1.3"), "{removed}");
         assert!(!can_download(&node, &public).await);
     }
@@ -230,7 +230,7 @@ async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUp
 async fn assert_owner(cluster: &Cluster, name: &str, expected: &[&str]) {
     cluster.wait_converged().await;
     for node in cluster.admins() {
-        assert_eq!(versions(&list(&node, name).await), expected, "{name}");
+        assert_eq!(Npm.versions(&Npm.list(&node, name).await), expected, "{name}");
     }
 }
 

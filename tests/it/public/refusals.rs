@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, ago, mirroring_npm, npm_tarball_path};
 use serde_json::json;
 
 use super::clients::{NPM, Office, PNPM, YARN_4, copy_app, installed, write_app};
-use super::{list, versions};
 
 const CONTACT: &str = "Ask #platform.";
 const YOUNG: &str = r#"{ name = "a day old", hide = { younger_than = "1d" } }"#;
@@ -62,8 +62,8 @@ async fn young_versions_need_an_exception(
     let unlocked = "cd app && npm install --no-package-lock";
     user.refused(unlocked, &["rule \"a day old\"", CONTACT]).await;
     for node in cluster.admins() {
-        let listed = list(&node, "axios").await;
-        assert_eq!(versions(&listed), ["1.14.0"]);
+        let listed = Npm.list(&node, "axios").await;
+        assert_eq!(Npm.versions(&listed), ["1.14.0"]);
         assert_eq!(listed["dist-tags"]["latest"], "1.14.0");
         node.get(&npm_tarball_path(&young)).await.expect_status(403);
     }
@@ -76,7 +76,7 @@ async fn young_versions_need_an_exception(
     user.ok(locked).await;
     assert_eq!(installed(&user, "axios"), "1.14.1");
     for node in cluster.admins() {
-        assert_eq!(versions(&list(&node, "axios").await), ["1.14.0", "1.14.1"]);
+        assert_eq!(Npm.versions(&Npm.list(&node, "axios").await), ["1.14.0", "1.14.1"]);
     }
 }
 

@@ -3,13 +3,13 @@
 use std::fs;
 use std::time::Duration;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
     NpmPackage, NpmUpstream, OsvDatabase, OsvReport, ago, mirroring_npm, npm_tarball_path,
 };
 use serde_json::{Value, json};
 
 use super::clients::{NPM, Office, copy_app, installed, write_app};
-use super::{list, versions};
 
 /// Ages in minutes.
 const YOUNG: u64 = 180;
@@ -99,11 +99,11 @@ async fn a_fix_exempts_only_its_own_parts_on_every_node() {
             assert_eq!(node.get(&file(name)).await.status, 403, "{name}");
         }
         for name in ["kit", "kit-linux", "@pack/binding"] {
-            let listed = list(node, name).await;
-            assert_eq!(versions(&listed), ["1.0.0", "1.0.1"], "{name}");
+            let listed = Npm.list(node, name).await;
+            assert_eq!(Npm.versions(&listed), ["1.0.0", "1.0.1"], "{name}");
             assert_eq!(listed["versions"]["1.0.1"].get("deprecated"), None);
         }
-        let warning = list(node, "bait").await["versions"]["1.0.1"]["deprecated"].to_string();
+        let warning = Npm.list(node, "bait").await["versions"]["1.0.1"]["deprecated"].to_string();
         assert!(warning.contains("popular"), "{warning}");
     }
     assert!(!upstream.has_seen("secret"));
@@ -159,7 +159,7 @@ async fn a_tag_resolves_to_the_newest_allowed_version_of_its_line() {
 
     let cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
-    let listed = list(&admin, "kit").await;
+    let listed = Npm.list(&admin, "kit").await;
     for (tag, _, expected) in cases {
         assert_eq!(listed["dist-tags"][tag].as_str(), expected, "{tag}");
         let single = admin.get(&format!("/npm/kit/{tag}")).await.json();

@@ -3,14 +3,13 @@
 use std::fs;
 use std::time::Duration;
 
+use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
-    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Visitor, WebhookReceiver, ago, mirroring_npm,
-    npm_tarball_path, wait_for,
+    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Visitor, WebhookReceiver, ago, checked_list,
+    mirroring_npm, npm_tarball_path, wait_for,
 };
 use serde_json::{Value, json};
-
-use super::{checked_list, list, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_command_in_a_refusal_allows_exactly_its_version() {
@@ -35,12 +34,12 @@ async fn the_command_in_a_refusal_allows_exactly_its_version() {
 
         let allow = ["policy", "allow", &target, "--rule", "a day old", "--reason", "TICKET"];
         cluster.cli(&allow).ok().await;
-        assert_eq!(versions(&list(&admin, name).await), ["1.0.0", version]);
+        assert_eq!(Npm.versions(&Npm.list(&admin, name).await), ["1.0.0", version]);
         admin.get(&npm_tarball_path(&other)).await.expect_status(403);
         cluster.use_version(&young).await;
 
         cluster.cli("policy disallow").arg(format!("npm/{name}")).ok().await;
-        let listed = list(&admin, name).await;
+        let listed = Npm.list(&admin, name).await;
         let warning = listed["versions"][version]["deprecated"].to_string();
         assert!(warning.contains("a day old"), "{listed}");
         admin.get(&npm_tarball_path(&young)).await.expect_ok("a hidden version in use");

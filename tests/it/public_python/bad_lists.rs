@@ -1,16 +1,17 @@
 //! Upstreams whose lists are missing, outdated or unusable.
 
 use cratekeeper_domain::limits::RETRACTED_CRATES_MAX;
+use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::lab::{DAY, HOUR, MINUTE};
 use cratekeeper_tests::{
-    Client, Cluster, PypiFeatures, PypiUpstream, Reply, UpstreamFault, Wheel, mirroring_python,
-    wait_until,
+    Client, Cluster, PypiFeatures, PypiUpstream, Reply, UpstreamFault, Wheel, checked_list,
+    mirroring_python, wait_until,
 };
 use futures::future::join_all;
 use serde_json::json;
 
 use super::files::path;
-use super::{checked_list, file_path, get_list, list, list_with, use_file, versions, yanked};
+use super::{file_path, use_file, yanked};
 
 const JSON: &str = "application/vnd.pypi.simple.v1+json";
 
@@ -37,7 +38,7 @@ async fn unusable_answers_leave_the_last_list() {
     let mut lists = Vec::new();
     for (name, reply) in &answers {
         upstream.add(&Wheel::new(name, "1.0"));
-        lists.push((*name, list(&client, name).await));
+        lists.push((*name, Python.list(&client, name).await));
         upstream.reply_with_document(name, reply.clone());
     }
     let checks = lists.iter().map(async |(name, last)| {
@@ -59,7 +60,7 @@ async fn unusable_answers_leave_the_last_list() {
     upstream.fail(UpstreamFault::Down);
     cluster.nodes[0].start_and_wait().await;
     for (name, last) in lists {
-        assert_eq!(list(&client, name).await, last);
+        assert_eq!(Python.list(&client, name).await, last);
     }
 }
 
@@ -81,9 +82,9 @@ async fn a_first_list_outlasts_a_login_page_and_a_pause() {
             wait_until("a request fails", has_failed).await;
             upstream.recover();
         };
-        let (answer, ()) = tokio::join!(get_list(&client, name), recovering);
+        let (answer, ()) = tokio::join!(Python.get(&client, name), recovering);
         if fault != UpstreamFault::LoginPage || answer.status < 500 {
-            assert_eq!(versions(&answer.expect_ok(name).json()), ["1.0"]);
+            assert_eq!(Python.versions(&answer.expect_ok(name).json()), ["1.0"]);
         }
     }
 }
@@ -131,7 +132,7 @@ async fn an_upstream_that_loses_files_of_many_packages_removes_none() {
         let source = wheel.source_archive();
         upstream.add(&wheel);
         upstream.add(&source);
-        list(&client, &source.package).await;
+        Python.list(&client, &source.package).await;
         upstream.remove_file(&source);
         lost.push(source);
     }
@@ -188,7 +189,7 @@ async fn a_constant_304_hides_no_version(
     cluster: &Cluster,
 ) {
     upstream.add(&Wheel::new("frame", "1.0"));
-    list(client, "frame").await;
+    Python.list(client, "frame").await;
     upstream.fail(UpstreamFault::AlwaysUnchanged);
     let locked = Wheel::new("frame", "1.1");
     let bytes = upstream.add(&locked);
@@ -198,5 +199,5 @@ async fn a_constant_304_hides_no_version(
 
     upstream.add(&Wheel::new("frame", "1.2"));
     cluster.jump(DAY + HOUR);
-    list_with(client, "frame", &["1.0", "1.1", "1.2"]).await;
+    Python.list_with(client, "frame", &["1.0", "1.1", "1.2"]).await;
 }

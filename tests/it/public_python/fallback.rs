@@ -1,9 +1,9 @@
 //! `packages.pypi_fallback` redirects clients only as long as the registry has no mirror.
 
+use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::{PypiUpstream, Wheel, mirroring_python, serving_python};
 
 use super::clients::{Office, UV, installed, read};
-use super::get_list;
 
 const FALLBACK: &str = "packages.pypi_fallback";
 
@@ -34,8 +34,8 @@ async fn with_a_mirror_the_fallback_has_no_effect() {
     let setup = mirroring_python(1, &upstream).set(FALLBACK, fallback.simple());
     let cluster = setup.start().await;
     let client = cluster.admin();
-    let listed = get_list(&client, "left-pad").await.expect_ok("a list");
+    let listed = Python.get(&client, "left-pad").await.expect_ok("a list");
     assert_eq!(listed.json()["versions"][0], "1.0");
-    get_list(&client, "elsewhere").await.expect_status(404);
+    Python.get(&client, "elsewhere").await.expect_status(404);
     assert_eq!(fallback.requests().len(), 0);
 }

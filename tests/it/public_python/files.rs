@@ -2,15 +2,16 @@
 
 use std::fs;
 
+use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::{
     Answer, Client, PypiFeatures, PypiUpstream, PythonFile, Scratch, SweptCluster, UpstreamFault,
-    Wheel, files_beginning_with, mirroring_python, record_quiet_day, wait_until,
+    Wheel, checked_list, files_beginning_with, mirroring_python, record_quiet_day, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 use time::{Duration, OffsetDateTime, Time};
 
-use super::{checked_list, entry, list, use_file};
+use super::{entry, use_file};
 
 const WINDOWS: &str = "cp312-cp312-win_amd64";
 const STORED_BYTES: &str = "cratekeeper_upstream_stored_bytes{upstream=\"pypi\"}";
@@ -132,7 +133,7 @@ async fn each_file_of_a_version_is_stored_and_accepted_on_its_own() {
     }
     for file in [&files[0], &changed[1], &files[2]] {
         assert_arrives(&admin, file).await;
-        let listed = list(&admin, "tool").await;
+        let listed = Python.list(&admin, "tool").await;
         assert_eq!(entry(&listed, file)["hashes"]["sha256"], file.sha256());
     }
     cluster.cli("upstream accept pypi/tool@1.0").ok().await;

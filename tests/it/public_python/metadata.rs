@@ -1,15 +1,16 @@
 //! Every public wheel has its metadata next to it. To read it is neither a use nor a download.
 
+use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::{
     Client, Cluster, PypiFeatures, PypiUpstream, PythonFile, Reply, UpstreamFault, Wheel,
-    mirroring_python,
+    checked_list, mirroring_python,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha512};
 
 use super::files::{get_with, large, large_wheel, path};
-use super::{checked_list, entry, list, use_file};
+use super::{entry, use_file};
 use crate::public::usage::stored_lines;
 
 const RECEIVED_BYTES: &str =
@@ -76,7 +77,7 @@ async fn metadata_comes_from_parts_of_the_wheel_if_the_upstream_has_none() {
     let cluster = mirroring_python(1, &upstream).start().await;
     let client = cluster.admin();
 
-    assert_eq!(entry(&list(&client, "wide").await, &wide)["core-metadata"], true);
+    assert_eq!(entry(&Python.list(&client, "wide").await, &wide)["core-metadata"], true);
     assert_has_metadata(&client, &wide).await;
     let head = client.send(Method::HEAD, &path(&wide), None).await;
     let length = wide.bytes.len().to_string();
@@ -117,7 +118,7 @@ async fn after_the_first_use_all_nodes_return_verified_metadata() {
     let cluster = mirroring_python(3, &upstream).start().await;
 
     // The node cannot notice that these parts are those of another wheel.
-    list(&cluster.admin_at(0), "wide").await;
+    Python.list(&cluster.admin_at(0), "wide").await;
     upstream.add(&forged);
     assert_has_metadata(&cluster.admin_at(0), &forged).await;
     upstream.add(&wide);

@@ -1,11 +1,12 @@
 //! Each Python name has one owner in all its spellings, and its list has two forms.
 
+use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::{
     Client, Cluster, PypiUpstream, PythonFile, Wheel, mirroring_python, wait_until,
 };
 
 use super::files::{get_with, path};
-use super::{get_again, get_list, list, list_path, use_file, versions};
+use super::use_file;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_python_list_mixes_two_owners() {
@@ -35,15 +36,15 @@ async fn private_names_stay_here(cluster: &Cluster, upstream: &PypiUpstream, str
         }
     }
     for name in ["acme-secret", "Acme_Secret", "ACME.-secret", "Secret.Tool"] {
-        assert_eq!(versions(&list(&admin, name).await), ["1.0"], "{name}");
+        assert_eq!(Python.versions(&Python.list(&admin, name).await), ["1.0"], "{name}");
     }
-    get_list(&admin, "Acme_Secret.Plan").await.expect_status(404);
-    let hidden = get_list(stranger, "Secret_Tool").await;
-    let unknown = get_list(stranger, "nowhere").await;
+    Python.get(&admin, "Acme_Secret.Plan").await.expect_status(404);
+    let hidden = Python.get(stranger, "Secret_Tool").await;
+    let unknown = Python.get(stranger, "nowhere").await;
     hidden.expect_status(404);
     assert_eq!(hidden.text(), unknown.text().replace("nowhere", "secret-tool"));
     for name in ["..%2Fsecret", "secret%00", "-secret"] {
-        let status = get_list(&admin, name).await.status;
+        let status = Python.get(&admin, name).await.status;
         assert!([400, 404].contains(&status), "{name}: {status}");
     }
     assert!(!upstream.has_seen("secret"), "{:?}", upstream.requests());
@@ -66,7 +67,7 @@ async fn only_a_claim_takes_a_public_name(
         assert_eq!(refused.status, 403, "{name}: {}", refused.text());
     }
     for name in ["left-pad", "Left_Pad", "shop-kit"] {
-        assert_eq!(versions(&list(mallory, name).await), ["2.0"], "{name}");
+        assert_eq!(Python.versions(&Python.list(mallory, name).await), ["2.0"], "{name}");
     }
     let all = admin.get("/pypi/simple/").await.expect_ok("all names").text();
     assert!(all.contains("acme-secret") && !all.contains("left-pad"), "{all}");
@@ -80,11 +81,11 @@ async fn only_a_claim_takes_a_public_name(
     let warning = "builds would no longer get pypi/left-pad: downloaded by admin, mallory";
     assert!(displaced.contains(warning), "{displaced}");
 
-    let cached = get_list(&admin, "left-pad").await;
+    let cached = Python.get(&admin, "left-pad").await;
     cluster.cli(&claim[..3]).ok().await;
     admin.publish(&fork).await.expect_ok("a fork");
-    let revalidated = get_again(&admin, &cached, "left-pad").await;
-    assert_eq!(versions(&revalidated.expect_ok("ours").json()), ["1.0"]);
+    let revalidated = Python.get_again(&admin, &cached, "left-pad").await;
+    assert_eq!(Python.versions(&revalidated.expect_ok("ours").json()), ["1.0"]);
     admin.get(&path(&public)).await.expect_status(404);
 }
 
@@ -95,7 +96,7 @@ async fn public_python_lists_need_level_15_and_then_have_two_forms() {
     let setup = mirroring_python(1, &upstream).set("cluster.feature_level_max", 14);
     let mut cluster = setup.start().await;
     let client = cluster.admin();
-    let early = get_list(&client, "tool").await;
+    let early = Python.get(&client, "tool").await;
     early.expect_status(503);
     assert!(early.text().contains("feature level 15"), "{}", early.text());
     assert_eq!(upstream.requests().len(), 0);
@@ -104,13 +105,13 @@ async fn public_python_lists_need_level_15_and_then_have_two_forms() {
     node.stop().await;
     node.unset("cluster.feature_level_max");
     node.start_and_wait().await;
-    let is_enabled = async || get_list(&client, "tool").await.status == 200;
+    let is_enabled = async || Python.get(&client, "tool").await.status == 200;
     wait_until("the level has risen", is_enabled).await;
 
-    let json = get_list(&client, "tool").await;
-    get_again(&client, &json, "tool").await.expect_status(304);
+    let json = Python.get(&client, "tool").await;
+    Python.get_again(&client, &json, "tool").await.expect_status(304);
     let known = [("if-none-match", json.header("etag").expect("an ETag"))];
-    let html = get_with(&client, &list_path("tool"), &known).await;
+    let html = get_with(&client, &Python.path("tool"), &known).await;
     assert_eq!(html.header("content-type"), Some("text/html; charset=utf-8"));
     assert!(html.text().contains("href=\"../../files/tool/tool-1.0-"));
     for answer in [&json, &html] {

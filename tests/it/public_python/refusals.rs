@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::{Cluster, PypiUpstream, Wheel, ago, amount, mirroring_python};
 
 use super::clients::{Office, PROGRAMS, Program, UV, installed};
-use super::{file_path, list, use_file, yanked};
+use super::{file_path, use_file, yanked};
 
 const CONTACT: &str = "Ask #platform.";
 const YOUNG: &str = r#"{ name = "a week old", hide = { younger_than = "7d" } }"#;
@@ -61,7 +62,7 @@ impl Company {
     pub(super) async fn hide_a_version_in_use(&self, programs: &[Program]) {
         self.set_policy(&[YOUNG]).await;
         for node in self.cluster.admins() {
-            let listed = list(&node, "left-pad").await;
+            let listed = Python.list(&node, "left-pad").await;
             assert_eq!(yanked(&listed, &Wheel::new("left-pad", "1.0")), None);
             for (wheel, status) in [(in_use(), 200), (unused(), 403)] {
                 let reason = yanked(&listed, &wheel).expect("it looks yanked");

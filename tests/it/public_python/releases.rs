@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::lab::HOUR;
 use cratekeeper_tests::{PypiUpstream, Wheel, ago, mirroring_python};
 
 use super::clients::{Office, PIP, installed};
-use super::{list, yanked};
+use super::yanked;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pip_takes_the_older_release_until_all_parts_are_free() {
@@ -22,7 +23,7 @@ async fn pip_takes_the_older_release_until_all_parts_are_free() {
     let Some(office) = Office::open(&cluster, &[PIP]).await else {
         return;
     };
-    assert!(yanked(&list(&cluster.admin(), "core").await, &core).is_some());
+    assert!(yanked(&Python.list(&cluster.admin(), "core").await, &core).is_some());
 
     cluster.jump(HOUR);
     let user = office.user("alice", &["front"]);
@@ -30,5 +31,5 @@ async fn pip_takes_the_older_release_until_all_parts_are_free() {
     assert_eq!(installed(&user).await, ["core-1.0", "front-1.0"]);
 
     cluster.jump(2 * HOUR);
-    assert_eq!(yanked(&list(&cluster.admin(), "core").await, &core), None);
+    assert_eq!(yanked(&Python.list(&cluster.admin(), "core").await, &core), None);
 }

@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
+use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::{
-    Client, Cluster, PypiUpstream, PythonFile, Wheel, ago, mirroring_python, wait_until,
+    Client, Cluster, PypiUpstream, PythonFile, Wheel, ago, checked_list, mirroring_python,
+    wait_until,
 };
 use serde_json::json;
 
 use super::clients::{Office, PIP, UV};
-use super::{checked_list, list, use_file, yanked};
+use super::{use_file, yanked};
 
 pub(super) fn path(file: impl Into<PythonFile>) -> String {
     let file: PythonFile = file.into();
@@ -41,7 +43,7 @@ pub(crate) async fn late_wheel_is_refused(cluster: &Cluster, upstream: &PypiUpst
     assert_eq!(refused.status, 403, "a late wheel is delivered");
     let reason = "which was added to tool 1.0 later: rule";
     assert!(refused.text().contains(reason), "{refused:?}");
-    let listed = list(&admin, "tool").await;
+    let listed = Python.list(&admin, "tool").await;
     assert!(!listed.to_string().contains(&late.file_name()), "{listed}");
     assert_eq!(yanked(&listed, &other), None);
 
@@ -50,7 +52,7 @@ pub(crate) async fn late_wheel_is_refused(cluster: &Cluster, upstream: &PypiUpst
         {"name": "avoid", "hide": {"package": "pypi:tool"}},
     ]);
     admin.set_rules(rules).await;
-    assert!(yanked(&list(&admin, "tool").await, &other).is_some());
+    assert!(yanked(&Python.list(&admin, "tool").await, &other).is_some());
     assert_eq!(status(&admin, &other).await, 200);
     assert_eq!(status(&admin, &late).await, 403, "a late wheel is delivered");
     late

@@ -1,5 +1,6 @@
 //! An index like PyTorch's next to PyPI. Each name comes from only one of them.
 
+use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::{
     Client, Cluster, MavenUpstream, PypiFeatures, PypiUpstream, PythonFile, Reply, Scratch, Setup,
     Wheel, mirroring_python,
@@ -8,7 +9,7 @@ use toml::{Table, Value};
 
 use super::clients::{Office, PROGRAMS, installed};
 use super::files::path;
-use super::{get_list, list, use_file, versions};
+use super::use_file;
 
 const NIGHTLY: &str = "2.9.0.dev20250801+cpu";
 
@@ -79,8 +80,8 @@ async fn each_python_name_comes_from_one_index() {
     closed.cli("upstream import").arg(&bundle).ok().await;
 
     for client in [&admin, &closed.admin()] {
-        assert_eq!(versions(&list(client, "torch").await), [NIGHTLY]);
-        assert_eq!(versions(&list(client, "sympy").await), ["3.0"]);
+        assert_eq!(Python.versions(&Python.list(client, "torch").await), [NIGHTLY]);
+        assert_eq!(Python.versions(&Python.list(client, "sympy").await), ["3.0"]);
         assert!(client.get(&path(&wheel)).await.body == wheel.bytes);
         let metadata = client.get(&format!("{}.metadata", path(&wheel))).await;
         assert_eq!(Some(metadata.text()), wheel.metadata);
@@ -88,7 +89,7 @@ async fn each_python_name_comes_from_one_index() {
 
     assert!(admin.get("/upstream/pytorch/torch").await.text().contains(NIGHTLY));
     assert!(admin.get("/upstream/pypi/torch").await.text().contains("pytorch/torch"));
-    get_list(&admin, "pytorch-triton-rocm").await.expect_status(404);
+    Python.get(&admin, "pytorch-triton-rocm").await.expect_status(404);
     assert!(!indexes.pypi.has_seen("torch") && !indexes.pytorch.has_seen("sympy"));
 
     deny(&open, "pytorch/torch@2.9.0.dev20250801").await;

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use cratekeeper_domain::NEWEST_LEVEL;
+use cratekeeper_tests::Lists::{Npm, Python};
 use cratekeeper_tests::{
     Cluster, NpmPackage, NpmUpstream, Package, PypiUpstream, PythonFile, Upstream, WebhookReceiver,
     Wheel, amount, mirrored_crate_path, mirroring_npm, mirroring_python, npm_tarball_path,
@@ -12,8 +13,6 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{Company, Services, recall};
-use crate::public::{get_again, list_path, versions};
-use crate::public_python::list;
 
 /// Writes a list in which half of the versions belong to `kit`, and returns its path.
 fn worm(cluster: &Cluster, numbers: Range<usize>, last: &str) -> String {
@@ -84,7 +83,7 @@ async fn a_denial_has_an_effect_in_any_spelling_or_fails() {
     }
     let cluster = mirroring_python(1, &upstream).start().await;
     let admin = cluster.admin();
-    list(&admin, "my-tool").await;
+    Python.list(&admin, "my-tool").await;
     let statuses = async || {
         let mut statuses = Vec::new();
         for file in wheels.iter().map(PythonFile::from) {
@@ -144,14 +143,14 @@ async fn a_long_list_of_versions_is_denied_and_undone() {
     // This much of the list has arrived before an interruption.
     worm(&cluster, 0..2_000, "");
     cluster.cli(&deny).ok().await;
-    let known = admin.get(&list_path("kit")).await.expect_ok("a list");
+    let known = admin.get(&Npm.path("kit")).await.expect_ok("a list");
     let count = amount(6_000, 50_000);
     worm(&cluster, 0..count - 1, "npm/kit@1.0.1");
     let denied = cluster.cli(&deny).ok().await;
     assert_eq!(denied.trim(), format!("denied: {count}, of which new: {}", count - 2_000));
     assert_eq!([status(&good).await, status(&bad).await], [200, 403]);
-    let listed = get_again(&admin, &known, "kit").await;
-    assert_eq!(versions(&listed.expect_ok("a list").json()), ["1.0.0"]);
+    let listed = Npm.get_again(&admin, &known, "kit").await;
+    assert_eq!(Npm.versions(&listed.expect_ok("a list").json()), ["1.0.0"]);
     wait_until("the webhook names the version in use", async || {
         let messages = Value::from(receiver.accepted()).to_string();
         messages.contains("npm/kit@1.0.1 denied")
