@@ -1,10 +1,10 @@
 //! The content of one log entry.
 
 use bytes::Bytes;
-use cratekeeper_domain::{Actor, Event, Login, RequestId, SessionId, StreamId, TokenId};
+use cratekeeper_domain::{Actor, Event, RequestId, StreamId};
 use prost::Message;
 
-use crate::{DecodeError, encode_event, pb, scalar};
+use crate::{DecodeError, Wire, encode_event, pb};
 
 /// The events that a decision produced, with the streams that it read.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,8 +46,8 @@ pub fn encode_append(append: &Append) -> Bytes {
         reads,
         events,
         time_ms: append.time_ms,
-        actor: Some(encode_actor(&append.actor)),
-        request: Bytes::copy_from_slice(&append.request.0),
+        actor: append.actor.to_wire(),
+        request: append.request.to_wire(),
         feature_level: append.feature_level,
     }
     .encode_to_vec()
@@ -57,7 +57,7 @@ pub fn encode_append(append: &Append) -> Bytes {
 /// Decodes an entry without its event payloads. Validates streams, actor and request, so that the records built from them can be decoded.
 pub fn decode_append(bytes: Bytes) -> Result<pb::event::Append, DecodeError> {
     let append = pb::event::Append::decode(bytes)?;
-    scalar::request(&append.request)?;
+    RequestId::from_wire(append.request.clone(), "request")?;
     decode_actor(append.actor.as_ref())?;
     let read = append.reads.iter().map(|read| &read.stream);
     for stream in read.chain(append.events.iter().map(|event| &event.stream)) {
@@ -67,19 +67,9 @@ pub fn decode_append(bytes: Bytes) -> Result<pb::event::Append, DecodeError> {
 }
 
 pub fn encode_actor(actor: &Actor) -> pb::event::Actor {
-    pb::event::Actor {
-        login: actor.login.as_ref().map(ToString::to_string),
-        token: actor.token.as_ref().map(ToString::to_string),
-        session: actor.session.as_ref().map(ToString::to_string),
-    }
+    actor.to_wire()
 }
 
 pub fn decode_actor(actor: Option<&pb::event::Actor>) -> Result<Actor, DecodeError> {
-    let actor = actor.ok_or(DecodeError::Field("actor"))?;
-    let session = actor.session.as_deref().map(SessionId::parse);
-    Ok(Actor {
-        login: actor.login.as_deref().map(Login::parse).transpose()?,
-        token: actor.token.as_deref().map(TokenId::parse).transpose()?,
-        session: session.transpose()?,
-    })
+    Actor::from_wire(actor.cloned(), "actor")
 }

@@ -1,6 +1,10 @@
 //! Everything that a process sends or stores as bytes: generated code for `proto/`, conversions between protobuf and the domain,
 //! and the framing of messages.
 
+// First, because the other modules use its macros.
+#[macro_use]
+mod conversion;
+
 mod append;
 pub mod backup;
 pub mod bundle;
@@ -10,8 +14,6 @@ mod codec;
 mod command;
 mod error;
 mod event;
-mod event_kind;
-mod facts;
 mod hash;
 mod hash_tree;
 mod log_entry;
@@ -23,16 +25,11 @@ pub use append::{Append, decode_actor, decode_append, encode_actor, encode_appen
 #[cfg(feature = "grpc")]
 pub use codec::CheckedCodec;
 pub use command::{decode_command, encode_command};
+pub use conversion::Wire;
 pub use error::DecodeError;
-pub use event::audit::{decode_sbom_object, encode_sbom_object};
-pub use event::docs::{decode_docs, encode_docs};
-pub use event::image::{decode_image_manifest, encode_image_manifest};
-pub use event::package::{
-    decode_deletion, decode_package_file, encode_deletion, encode_package_file,
+pub use event::{
+    EncodedEvent, EventKind, decode_event, decode_typed_event, encode_event, encode_typed_event,
 };
-pub use event::public::{decode_fetched_file, encode_fetched_file};
-pub use event::{EncodedEvent, decode_event, decode_typed_event, encode_event, encode_typed_event};
-pub use event_kind::EventKind;
 pub use hash::{CHAIN_START, chain_hash, leaf_hash};
 pub use hash_tree::{HashTree, TreeHead};
 pub use log_entry::{LogEntry, LoggedJob};

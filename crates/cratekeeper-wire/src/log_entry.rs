@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use cratekeeper_domain::{
-    CrateEvent, Dependency, DependencyKind, Event, Job, RecordedEvent, VersionFacts, utc_seconds,
+    CrateEvent, Dependency, DependencyKind, Event, Job, RecordedEvent, Timestamp, VersionFacts,
 };
 use serde::{Deserialize, Serialize};
 
@@ -59,8 +59,8 @@ impl LogEntry {
             name: facts.name.to_string(),
             version: facts.version.to_string(),
             checksum: checksum.to_string(),
-            time: utc_seconds(recorded.time_ms),
-            published: published_at_ms.map(utc_seconds),
+            time: Timestamp(recorded.time_ms).whole_seconds().to_string(),
+            published: published_at_ms.map(|ms| Timestamp(ms).whole_seconds().to_string()),
             by: by.map(ToString::to_string),
             job: job.map(|job| LoggedJob {
                 source: job.source.clone(),

@@ -4,8 +4,7 @@ use bytes::Bytes;
 use cratekeeper_domain::{RecordedEvent, StreamId};
 use prost::Message;
 
-use crate::append::decode_actor;
-use crate::{DecodeError, decode_event, pb, scalar};
+use crate::{DecodeError, Wire, decode_event, pb};
 
 /// Builds the record for one event of `append` at its position in the history. Copies the payload without decoding it.
 pub fn record_bytes(
@@ -36,8 +35,8 @@ pub fn decode_record(bytes: &[u8]) -> Result<RecordedEvent, DecodeError> {
         stream: StreamId::parse(&record.stream)?,
         position: record.position,
         time_ms: record.time_ms,
-        actor: decode_actor(record.actor.as_ref())?,
-        request: scalar::request(&record.request)?,
+        actor: Wire::from_wire(record.actor, "actor")?,
+        request: Wire::from_wire(record.request, "request")?,
         event: decode_event(&record.kind, record.schema, &record.payload)?,
     })
 }

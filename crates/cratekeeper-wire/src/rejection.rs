@@ -2,33 +2,17 @@
 
 use cratekeeper_domain::{Rejection, RejectionKind};
 
-use crate::{DecodeError, pb};
+use crate::pb::peer as pb;
+use crate::{DecodeError, Wire};
 
-pub fn encode_rejection(rejection: &Rejection) -> pb::peer::Rejected {
-    let kind = match rejection.kind {
-        RejectionKind::Invalid => pb::peer::RejectionKind::Invalid,
-        RejectionKind::TooLarge => pb::peer::RejectionKind::TooLarge,
-        RejectionKind::Unauthenticated => pb::peer::RejectionKind::Unauthenticated,
-        RejectionKind::Forbidden => pb::peer::RejectionKind::Forbidden,
-        RejectionKind::Missing => pb::peer::RejectionKind::Missing,
-        RejectionKind::Conflict => pb::peer::RejectionKind::Conflict,
-        RejectionKind::Outdated => pb::peer::RejectionKind::Outdated,
-        RejectionKind::NotYet => pb::peer::RejectionKind::NotYet,
-    };
-    pb::peer::Rejected { kind: kind.into(), sentence: rejection.sentence.clone() }
+enumeration! { RejectionKind = pb::RejectionKind {
+    Invalid, TooLarge, Unauthenticated, Forbidden, Missing, Conflict, Outdated, NotYet,
+} }
+
+pub fn encode_rejection(rejection: &Rejection) -> pb::Rejected {
+    pb::Rejected { kind: rejection.kind.to_wire(), sentence: rejection.sentence.clone() }
 }
 
-pub fn decode_rejection(rejected: pb::peer::Rejected) -> Result<Rejection, DecodeError> {
-    let kind = match pb::peer::RejectionKind::try_from(rejected.kind) {
-        Ok(pb::peer::RejectionKind::Invalid) => RejectionKind::Invalid,
-        Ok(pb::peer::RejectionKind::TooLarge) => RejectionKind::TooLarge,
-        Ok(pb::peer::RejectionKind::Unauthenticated) => RejectionKind::Unauthenticated,
-        Ok(pb::peer::RejectionKind::Forbidden) => RejectionKind::Forbidden,
-        Ok(pb::peer::RejectionKind::Missing) => RejectionKind::Missing,
-        Ok(pb::peer::RejectionKind::Conflict) => RejectionKind::Conflict,
-        Ok(pb::peer::RejectionKind::Outdated) => RejectionKind::Outdated,
-        Ok(pb::peer::RejectionKind::NotYet) => RejectionKind::NotYet,
-        Err(_) => return Err(DecodeError::Field("kind")),
-    };
-    Ok(Rejection::new(kind, rejected.sentence))
+pub fn decode_rejection(rejected: pb::Rejected) -> Result<Rejection, DecodeError> {
+    Ok(Rejection::new(RejectionKind::from_wire(rejected.kind, "kind")?, rejected.sentence))
 }

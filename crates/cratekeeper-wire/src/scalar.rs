@@ -1,122 +1,107 @@
-//! Small values: enums, arrays of fixed size, names in lists.
+//! Numbers, names, hashes and enums ⇄ the scalar types of protobuf.
 
-use cratekeeper_domain::{DependencyKind, Owner, Pattern, RequestId, Role, Scope, Version};
+use bytes::Bytes;
+use cratekeeper_domain::{
+    AdvisoryKind, AdvisoryPattern, CanonicalName, Checksum, ContentDigest, CrateName,
+    DependencyKind, Ecosystem, IdentityHash, ImageName, Login, ManifestType, Mark, NameOwner,
+    ObjectId, Owner, PackageId, PackedLines, Pattern, PublicId, PythonRange, QuotaLevel, RequestId,
+    Requirement, Role, SbomOrigin, Scope, SessionId, Severity, Tag, TeamName, TokenHash, TokenId,
+    TrustId, UpstreamCrateId, UpstreamName, Version, VersionRange, VersionSelection,
+};
 
-use crate::{DecodeError, pb};
+use crate::pb::event as pb;
+use crate::{DecodeError, Wire};
 
-pub(crate) fn bytes<const N: usize>(
-    bytes: &[u8],
-    field: &'static str,
-) -> Result<[u8; N], DecodeError> {
-    bytes.try_into().map_err(|_| DecodeError::Field(field))
+wire! { bool, u32, u64, String => Self,
+    |value| value.to_owned(),
+    |wire, _| Ok(wire),
 }
 
-pub(crate) fn request(bytes_of: &[u8]) -> Result<RequestId, DecodeError> {
-    Ok(RequestId(bytes(bytes_of, "request")?))
+wire! {
+    AdvisoryPattern, CanonicalName, CrateName, ImageName, Login, NameOwner, Owner, PackageId,
+    Pattern, PythonRange, Requirement, SessionId, Tag, TeamName, TokenId, TrustId, UpstreamCrateId,
+    UpstreamName, Version, VersionRange => String,
+    |name| name.to_string(),
+    |text, _| Ok(Self::parse(&text)?),
 }
 
-pub(crate) fn encode_role(role: Role) -> i32 {
-    let role = match role {
-        Role::Admin => pb::event::Role::Admin,
-        Role::Publisher => pb::event::Role::Publisher,
-        Role::Reader => pb::event::Role::Reader,
-    };
-    role.into()
+wire! { PublicId => String,
+    |id| id.stored(),
+    |text, _| Ok(Self::parse_stored(&text)?),
 }
 
-pub(crate) fn decode_role(role: i32) -> Result<Role, DecodeError> {
-    match pb::event::Role::try_from(role) {
-        Ok(pb::event::Role::Admin) => Ok(Role::Admin),
-        Ok(pb::event::Role::Publisher) => Ok(Role::Publisher),
-        Ok(pb::event::Role::Reader) => Ok(Role::Reader),
-        Ok(pb::event::Role::Unspecified) | Err(_) => Err(DecodeError::Field("role")),
+wire! { Ecosystem => String,
+    |ecosystem| ecosystem.as_str().to_owned(),
+    |text, field| Self::named(&text).ok_or(DecodeError::Field(field)),
+}
+
+wire! { Severity => String,
+    |severity| severity.as_str().to_owned(),
+    |text, _| Ok(Self::parse(&text)?),
+}
+
+// An advisory with an unknown severity counts as unrated.
+wire! { Option<Severity> => String,
+    |severity| severity.map_or("", Severity::as_str).to_owned(),
+    |text, _| Ok(Severity::parse(&text).ok()),
+}
+
+impl<const N: usize> Wire<Bytes> for [u8; N] {
+    fn to_wire(&self) -> Bytes {
+        Bytes::copy_from_slice(self)
+    }
+
+    fn from_wire(wire: Bytes, field: &'static str) -> Result<Self, DecodeError> {
+        wire[..].try_into().map_err(|_| DecodeError::Field(field))
     }
 }
 
-pub(crate) fn encode_scopes(scopes: &[Scope]) -> Vec<i32> {
-    scopes.iter().map(|scope| encode_scope(*scope)).collect()
+wire! { Checksum, IdentityHash, ObjectId, RequestId, TokenHash => Bytes,
+    |value| value.0.to_wire(),
+    |bytes, field| Wire::from_wire(bytes, field).map(Self),
 }
 
-pub(crate) fn decode_scopes(scopes: &[i32]) -> Result<Vec<Scope>, DecodeError> {
-    scopes.iter().map(|scope| decode_scope(*scope)).collect()
+// A file that is stored under its checksum has no object, and so no bytes here.
+wire! { Option<ObjectId> => Bytes,
+    |object| object.as_ref().map_or_else(Bytes::new, ObjectId::to_wire),
+    |bytes, field| (!bytes.is_empty()).then(|| ObjectId::from_wire(bytes, field)).transpose(),
 }
 
-fn encode_scope(scope: Scope) -> i32 {
-    let scope = match scope {
-        Scope::PublishNew => pb::event::Scope::PublishNew,
-        Scope::PublishUpdate => pb::event::Scope::PublishUpdate,
-        Scope::Yank => pb::event::Scope::Yank,
-        Scope::ChangeOwners => pb::event::Scope::ChangeOwners,
-        Scope::Read => pb::event::Scope::Read,
-        Scope::ReadMatching => pb::event::Scope::ReadMatching,
-        Scope::Policy => pb::event::Scope::Policy,
-        Scope::Docs => pb::event::Scope::Docs,
-        Scope::Sbom => pb::event::Scope::Sbom,
-        Scope::Admin => pb::event::Scope::Admin,
-    };
-    scope.into()
+wire! { ContentDigest => Bytes,
+    |digest| Bytes::copy_from_slice(digest.as_bytes()),
+    |bytes, field| Self::from_bytes(&bytes).ok_or(DecodeError::Field(field)),
 }
 
-fn decode_scope(scope: i32) -> Result<Scope, DecodeError> {
-    match pb::event::Scope::try_from(scope) {
-        Ok(pb::event::Scope::PublishNew) => Ok(Scope::PublishNew),
-        Ok(pb::event::Scope::PublishUpdate) => Ok(Scope::PublishUpdate),
-        Ok(pb::event::Scope::Yank) => Ok(Scope::Yank),
-        Ok(pb::event::Scope::ChangeOwners) => Ok(Scope::ChangeOwners),
-        Ok(pb::event::Scope::Read) => Ok(Scope::Read),
-        Ok(pb::event::Scope::ReadMatching) => Ok(Scope::ReadMatching),
-        Ok(pb::event::Scope::Policy) => Ok(Scope::Policy),
-        Ok(pb::event::Scope::Docs) => Ok(Scope::Docs),
-        Ok(pb::event::Scope::Sbom) => Ok(Scope::Sbom),
-        Ok(pb::event::Scope::Admin) => Ok(Scope::Admin),
-        Ok(pb::event::Scope::Unspecified) | Err(_) => Err(DecodeError::Field("scope")),
-    }
+wire! { PackedLines => Bytes,
+    |lines| Bytes::copy_from_slice(lines.as_bytes()),
+    |bytes, _| Ok(Self::from_bytes(bytes.into())),
 }
 
-pub(crate) fn encode_dependency_kind(kind: DependencyKind) -> i32 {
-    let kind = match kind {
-        DependencyKind::Normal => pb::event::DependencyKind::Normal,
-        DependencyKind::Build => pb::event::DependencyKind::Build,
-        DependencyKind::Dev => pb::event::DependencyKind::Dev,
-    };
-    kind.into()
+wire! { Vec<u8> => Bytes,
+    |bytes| Bytes::copy_from_slice(bytes),
+    |bytes, _| Ok(bytes.into()),
 }
 
-pub(crate) fn decode_dependency_kind(kind: i32) -> Result<DependencyKind, DecodeError> {
-    match pb::event::DependencyKind::try_from(kind) {
-        Ok(pb::event::DependencyKind::Normal) => Ok(DependencyKind::Normal),
-        Ok(pb::event::DependencyKind::Build) => Ok(DependencyKind::Build),
-        Ok(pb::event::DependencyKind::Dev) => Ok(DependencyKind::Dev),
-        Ok(pb::event::DependencyKind::Unspecified) | Err(_) => Err(DecodeError::Field("kind")),
-    }
+wire! { SbomOrigin => bool,
+    |origin| *origin == Self::Worker,
+    |by_worker, _| Ok(if by_worker { Self::Worker } else { Self::Publisher }),
 }
 
-pub(crate) fn encode_patterns(patterns: &[Pattern]) -> Vec<String> {
-    patterns.iter().map(Pattern::to_string).collect()
+wire! { VersionSelection => bool,
+    |versions| *versions == Self::All,
+    |all_versions, _| Ok(if all_versions { Self::All } else { Self::Prereleases }),
 }
 
-pub(crate) fn decode_patterns(patterns: &[String]) -> Result<Vec<Pattern>, DecodeError> {
-    let parsed: Result<Vec<_>, _> = patterns.iter().map(|p| Pattern::parse(p)).collect();
-    Ok(parsed?)
-}
-
-pub(crate) fn encode_owners(owners: &[Owner]) -> Vec<String> {
-    owners.iter().map(Owner::to_string).collect()
-}
-
-pub(crate) fn decode_owners(owners: &[String]) -> Result<Vec<Owner>, DecodeError> {
-    let parsed: Result<Vec<_>, _> = owners.iter().map(|o| Owner::parse(o)).collect();
-    Ok(parsed?)
-}
-
-pub(crate) fn encode_versions<'a>(versions: impl IntoIterator<Item = &'a Version>) -> Vec<String> {
-    versions.into_iter().map(Version::to_string).collect()
-}
-
-/// The versions can become a list or a set.
-pub(crate) fn decode_versions<T: FromIterator<Version>>(
-    versions: &[String],
-) -> Result<T, DecodeError> {
-    let parsed: Result<T, _> = versions.iter().map(|v| Version::parse(v)).collect();
-    Ok(parsed?)
-}
+enumeration! { AdvisoryKind = pb::AdvisoryKind {
+    Malicious, Vulnerable, Unsound, Unmaintained, Notice,
+} }
+enumeration! { DependencyKind = pb::DependencyKind { Normal, Build, Dev } }
+enumeration! { ManifestType = pb::ManifestType {
+    OciManifest, OciIndex, DockerManifest, DockerList,
+} }
+enumeration! { Mark = pb::VersionMark { Usable, Yanked, Removed } }
+enumeration! { QuotaLevel = pb::QuotaLevel { Normal, Warning, Full } }
+enumeration! { Role = pb::Role { Admin, Publisher, Reader } }
+enumeration! { Scope = pb::Scope {
+    PublishNew, PublishUpdate, Yank, ChangeOwners, Read, ReadMatching, Policy, Docs, Sbom, Admin,
+} }
