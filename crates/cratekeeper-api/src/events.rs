@@ -1,9 +1,14 @@
 //! Events of the history.
 
+mod content;
+mod to_api;
+
 use std::collections::BTreeMap;
 
+use cratekeeper_domain::{Day, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+pub use to_api::ToApi;
 use utoipa::ToSchema;
 
 use crate::{Facts, RetentionRules, Rule};
@@ -29,8 +34,8 @@ pub struct Event {
     /// Position in the stream. Starts at 1, without gaps.
     pub position: u64,
     /// Time of the event. Never earlier than that of the previous event.
-    #[schema(format = DateTime)]
-    pub time: String,
+    #[schema(value_type = String, format = DateTime)]
+    pub time: Timestamp,
     pub actor: Actor,
     /// ID of the request that caused the event, as in the logs.
     pub request: String,
@@ -86,8 +91,8 @@ pub enum EventContent {
         tarball_bytes: u64,
         facts: Box<Facts>,
         /// When another registry has published the version, if it was imported from there. Otherwise null.
-        #[schema(format = DateTime)]
-        published_at: Option<String>,
+        #[schema(value_type = Option<String>, format = DateTime)]
+        published_at: Option<Timestamp>,
     },
     VersionYanked {
         version: String,
@@ -120,8 +125,8 @@ pub enum EventContent {
         name: String,
         scopes: Vec<String>,
         crates: Vec<String>,
-        #[schema(format = DateTime)]
-        expires_at: Option<String>,
+        #[schema(value_type = Option<String>, format = DateTime)]
+        expires_at: Option<Timestamp>,
     },
     TokenRevoked {
         /// ID of the token.
@@ -300,8 +305,8 @@ pub enum EventContent {
     },
     /// A person has signed in, or a job has made its first change.
     SessionBegun {
-        #[schema(format = DateTime)]
-        expires_at: String,
+        #[schema(value_type = String, format = DateTime)]
+        expires_at: Timestamp,
         /// Null if a person has signed in.
         job: Option<Job>,
     },
@@ -446,8 +451,8 @@ pub enum EventContent {
     VersionRetired {
         version: String,
         rule: String,
-        #[schema(format = DateTime)]
-        restorable_until: String,
+        #[schema(value_type = String, format = DateTime)]
+        restorable_until: Timestamp,
     },
     /// An owner has canceled the deletion of the version, or it is back after release 0.5.0 had hidden it.
     VersionRestored {
@@ -469,8 +474,8 @@ pub enum EventContent {
         digest: String,
         tags: Vec<String>,
         rule: String,
-        #[schema(format = DateTime)]
-        restorable_until: String,
+        #[schema(value_type = String, format = DateTime)]
+        restorable_until: Timestamp,
     },
     /// Like `version_restored`, for the manifest with these tags.
     ManifestRestored {
@@ -492,8 +497,8 @@ pub enum EventContent {
     },
     /// The daily run of the retention rules has ended.
     RunCompleted {
-        #[schema(format = Date)]
-        day: String,
+        #[schema(value_type = String, format = Date)]
+        day: Day,
         /// The rules that have removed something.
         rules: Vec<RuleSummary>,
         /// Number of packages that have lost a version or manifest.
@@ -542,8 +547,8 @@ pub enum EventContent {
         /// A pattern.
         packages: String,
         reason: String,
-        #[schema(format = DateTime)]
-        until: String,
+        #[schema(value_type = String, format = DateTime)]
+        until: Timestamp,
         as_administrator: bool,
     },
     DismissalEnded {
@@ -565,10 +570,10 @@ pub enum EventContent {
     DeletionScheduled {
         releases: Vec<String>,
         rule: String,
-        #[schema(format = Date)]
-        scheduled_on: String,
-        #[schema(format = Date)]
-        delete_on: String,
+        #[schema(value_type = String, format = Date)]
+        scheduled_on: Day,
+        #[schema(value_type = String, format = Date)]
+        delete_on: Day,
     },
     /// These versions or digests are no longer marked.
     DeletionCanceled {
