@@ -25,6 +25,7 @@ mod black_box_tests;
 mod collect;
 mod event_content;
 mod events;
+mod from_api;
 mod http;
 #[cfg(test)]
 mod image_tests;

@@ -1,435 +1,244 @@
 //! Parses what the API shows of an event. What it does not show is zero or empty here.
 
-use std::error::Error;
-
 use cratekeeper_api::{self as api, EventContent};
 use cratekeeper_domain::{
-    AccessEvent, AccountEvent, AuditEvent, Checksum, ContentDigest, CrateEvent, CrateName,
-    Dependency, DependencyKind, Dismissal, Ecosystem, Effect, Event, FetchedFile, FileOrigin,
-    FindingsEvent, IdentityEvent, IdentityHash, ImageEvent, ImageManifest, InstallationEvent, Job,
-    Login, ManifestType, Mark, NameOwner, ObjectId, Owner, OwnershipEvent, PackageEvent,
-    PackageFile, PackedLines, Pattern, PolicyEvent, PublicEvent, QuotaLevel, Rejection,
-    RetentionRules, Role, Rule, RunSummary, SbomEvent, SbomObject, SbomOrigin, ScheduledDeletion,
-    Scope, SessionEvent, StorageEvent, StoredArchive, StoredDocs, Tag, TeamName, TokenHash,
-    TokenId, TrustId, TrustedPipeline, Upload, UpstreamEvent, UseEvent, Version, VersionFacts,
-    day_of,
+    AccessEvent, AccountEvent, AuditEvent, CrateEvent, CrateName, Dependency, DependencyKind,
+    Dismissal, Event, FileOrigin, FindingsEvent, IdentityEvent, ImageEvent, ImageManifest,
+    InstallationEvent, ObjectId, OwnershipEvent, PackageEvent, PackedLines, PolicyEvent,
+    PublicEvent, QuotaLevel, Rejection, RetentionRules, RunSummary, SbomEvent, SbomObject,
+    ScheduledDeletion, SessionEvent, StorageEvent, StoredDocs, TokenHash, TrustedPipeline, Upload,
+    UpstreamEvent, UseEvent, Version, VersionFacts,
 };
 
-use super::events::time_ms;
+use super::from_api::{ParseResult, ToDomain};
 
-#[expect(clippy::too_many_lines, reason = "one table of events")]
-pub(super) fn event_content(content: EventContent) -> Result<Event, Box<dyn Error>> {
-    Ok(match content {
-        EventContent::CrateCreated { name } => {
-            CrateEvent::CrateCreated { name: CrateName::parse(&name)? }.into()
+/// A row has the fields with equal names, and at most one that is renamed. Other events are match arms after the semicolon.
+macro_rules! events {
+    (
+        $($stream:ident($events:ident) {
+            $($kind:ident { $($field:ident),* } $(with $json:ident as $renamed:ident)?,)+
+        })+;
+        $($arms:tt)+
+    ) => {
+        pub(super) fn event_content(content: EventContent) -> ParseResult<Event> {
+            Ok(match content {
+                $($(EventContent::$kind { $($field,)* $($json)? } => Event::$stream($events::$kind {
+                    $($field: $field.to_domain()?,)*
+                    $($renamed: $json.to_domain()?)?
+                }),)+)+
+                $($arms)+
+            })
         }
-        EventContent::VersionPublished {
-            version,
-            checksum,
-            tarball_bytes,
-            facts,
-            published_at,
-        } => CrateEvent::VersionPublished {
+    };
+}
+
+events! {
+    Crate(CrateEvent) {
+        CrateCreated { name },
+        VersionYanked { version },
+        VersionUnyanked { version },
+        VersionRemoved { version, reason },
+        DocsRemoved { version },
+    }
+    Account(AccountEvent) {
+        AccountCreated { login, name, role },
+        AccountDisabled {},
+        AccountEnabled {},
+        TokenRevoked { token },
+        IdentityLinked { identity },
+        GroupsSeen { groups, role },
+        RoleChanged { role },
+        SessionsEnded {},
+    }
+    Installation(InstallationEvent) {
+        ClusterFounded { cluster, history },
+        NodeAdmitted { node, incarnation },
+        FeatureLevelRaised { level },
+        HistoryRestored { from_cluster, from_history, sequence, chain, cluster, history },
+        NodeRemoved { node },
+    }
+    Upstream(UpstreamEvent) {
+        ChecksumChanged { version, kept, received },
+        ChecksumAccepted { version, checksum },
+        LicenseRead { version, checksum, license },
+    }
+    Policy(PolicyEvent) {
+        RuleSet { rule },
+        RuleRemoved { name },
+        ContactSet { contact },
+        PrivateNamesSet { patterns },
+        BundleImported { history, after, until },
+    }
+    Use(UseEvent) {
+        VersionUsed { version, checksum },
+    }
+    Access(AccessEvent) {
+        TeamCreated { team },
+        TeamRemoved { team },
+        TeamGroupsSet { team, groups },
+        MemberAdded { team, login },
+        MemberRemoved { team, login },
+        JobsDistrusted { trust },
+        IdsPinned { trust, ids },
+        ReadingLimited { crates, readers },
+        ReadingOpened { crates },
+        NamespaceClaimed { pattern, owner },
+        NamespaceReleased { pattern },
+        NamespacesRequired {},
+        QuotaSet { team, bytes },
+    }
+    Identity(IdentityEvent) {
+        AccountLinked { login },
+    }
+    Session(SessionEvent) {
+        SessionEnded {},
+    }
+    Ownership(OwnershipEvent) {
+        OwnerAdded {} with login as owner,
+        OwnerRemoved {} with login as owner,
+        OnlyJobsPublish { on },
+    }
+    Package(PackageEvent) {
+        PackageCreated {},
+        VersionMarked { version, mark, message },
+        DistTagSet { tag, version },
+        VersionRetired { version, rule } with restorable_until as restorable_until_ms,
+        VersionRestored { version },
+        VersionExpired { version },
+        KeepSet { release, reason },
+        DeletionCanceled { releases },
+    }
+    Image(ImageEvent) {
+        BlobAdded { digest, bytes, object },
+        TagSet { tag, digest },
+        TagRemoved { tag, digest },
+        ManifestRemoved { digest },
+        BlobsRemoved { digests },
+        ManifestBlocked { digest, reason },
+        ManifestUnblocked { digest },
+        ManifestRetired { digest, tags, rule } with restorable_until as restorable_until_ms,
+        ManifestRestored { digest, tags },
+        ManifestExpired { digest },
+    }
+    Public(PublicEvent) {
+        PublicFileUsed { file },
+        PublicFileStored { file },
+        PublicFileAccepted { file, checksum },
+        PublicVersionRemoved { version },
+        PublicVersionRestored { version },
+        PublicVersionReported { version, advisories, rule },
+    }
+    Audit(AuditEvent) {
+        EcosystemNamed { ecosystem },
+        DismissalEnded { advisory, packages, author },
+    };
+
+    EventContent::VersionPublished { version, checksum, tarball_bytes, facts, published_at } => {
+        Event::Crate(CrateEvent::VersionPublished {
             facts: Box::new(version_facts(&version, *facts)?),
-            checksum: Checksum::parse(&checksum)?,
+            checksum: checksum.to_domain()?,
             tarball_bytes,
-            published_at_ms: published_at.as_deref().map(time_ms).transpose()?,
-        }
-        .into(),
-        EventContent::VersionYanked { version } => {
-            CrateEvent::VersionYanked { version: Version::parse(&version)? }.into()
-        }
-        EventContent::VersionUnyanked { version } => {
-            CrateEvent::VersionUnyanked { version: Version::parse(&version)? }.into()
-        }
-        EventContent::VersionRemoved { version, reason } => {
-            CrateEvent::VersionRemoved { version: Version::parse(&version)?, reason }.into()
-        }
-        EventContent::OwnerAdded { login } => {
-            let owner = Owner::parse(&login)?;
-            OwnershipEvent::OwnerAdded { owner }.into()
-        }
-        EventContent::OwnerRemoved { login } => {
-            let owner = Owner::parse(&login)?;
-            OwnershipEvent::OwnerRemoved { owner }.into()
-        }
-        EventContent::OnlyJobsPublish { on } => OwnershipEvent::OnlyJobsPublish { on }.into(),
-        EventContent::AccountCreated { login, name, role } => AccountEvent::AccountCreated {
-            login: Login::parse(&login)?,
+            published_at_ms: published_at.to_domain()?,
+        })
+    }
+    EventContent::DocsStored { version, library, pages, static_files } => {
+        let pages = pages.to_domain()?;
+        let docs = StoredDocs { library, pages, static_files: static_files.to_domain()? };
+        Event::Crate(CrateEvent::DocsStored { version: version.to_domain()?, docs })
+    }
+    EventContent::TokenIssued { token, name, scopes, crates, expires_at } => {
+        Event::Account(AccountEvent::TokenIssued {
+            token: token.to_domain()?,
             name,
-            role: Role::parse(&role)?,
-        }
-        .into(),
-        EventContent::AccountDisabled {} => AccountEvent::AccountDisabled.into(),
-        EventContent::AccountEnabled {} => AccountEvent::AccountEnabled.into(),
-        EventContent::TokenIssued { token, name, scopes, crates, expires_at } => {
-            AccountEvent::TokenIssued {
-                token: TokenId::parse(&token)?,
-                name,
-                hash: TokenHash([0; 32]),
-                scopes: each(&scopes, Scope::parse)?,
-                crates: each(&crates, Pattern::parse)?,
-                expires_at_ms: expires_at.as_deref().map(time_ms).transpose()?,
-            }
-            .into()
-        }
-        EventContent::TokenRevoked { token } => {
-            AccountEvent::TokenRevoked { token: TokenId::parse(&token)? }.into()
-        }
-        EventContent::IdentityLinked { identity } => {
-            AccountEvent::IdentityLinked { identity: IdentityHash::parse(&identity)? }.into()
-        }
-        EventContent::GroupsSeen { groups, role } => {
-            AccountEvent::GroupsSeen { groups, role: role.as_deref().map(Role::parse).transpose()? }
-                .into()
-        }
-        EventContent::RoleChanged { role } => {
-            AccountEvent::RoleChanged { role: Role::parse(&role)? }.into()
-        }
-        EventContent::SessionsEnded {} => AccountEvent::SessionsEnded.into(),
-        EventContent::ClusterFounded { cluster, history } => {
-            InstallationEvent::ClusterFounded { cluster, history }.into()
-        }
-        EventContent::NodeAdmitted { node, incarnation } => {
-            InstallationEvent::NodeAdmitted { node, incarnation }.into()
-        }
-        EventContent::NodeRemoved { node } => InstallationEvent::NodeRemoved { node }.into(),
-        EventContent::FeatureLevelRaised { level } => {
-            InstallationEvent::FeatureLevelRaised { level }.into()
-        }
-        EventContent::HistoryRestored {
-            from_cluster,
-            from_history,
-            sequence,
-            chain,
-            cluster,
-            history,
-        } => {
-            let mut hash = [0; 32];
-            hex::decode_to_slice(chain, &mut hash)?;
-            InstallationEvent::HistoryRestored {
-                from_cluster,
-                from_history,
-                sequence,
-                chain: hash,
-                cluster,
-                history,
-            }
-            .into()
-        }
-        EventContent::IndexRead { all, gone, lines_bytes: _, etag } => UpstreamEvent::IndexRead {
-            lines: PackedLines::default(),
-            all,
-            gone: each(&gone, Version::parse)?,
-            etag,
-            seen: Vec::new(),
-        }
-        .into(),
-        EventContent::ChecksumChanged { version, kept, received } => {
-            UpstreamEvent::ChecksumChanged {
-                version: Version::parse(&version)?,
-                kept: Checksum::parse(&kept)?,
-                received: Checksum::parse(&received)?,
-            }
-            .into()
-        }
-        EventContent::ChecksumAccepted { version, checksum } => UpstreamEvent::ChecksumAccepted {
-            version: Version::parse(&version)?,
-            checksum: Checksum::parse(&checksum)?,
-        }
-        .into(),
-        EventContent::LicenseRead { version, checksum, license } => UpstreamEvent::LicenseRead {
-            version: Version::parse(&version)?,
-            checksum: Checksum::parse(&checksum)?,
-            license,
-        }
-        .into(),
-        EventContent::VersionUsed { version, checksum } => UseEvent::VersionUsed {
-            version: Version::parse(&version)?,
-            checksum: Checksum::parse(&checksum)?,
-        }
-        .into(),
-        EventContent::RuleSet { rule } => {
-            PolicyEvent::RuleSet { rule: unconditional(rule.name) }.into()
-        }
-        EventContent::RuleRemoved { name } => PolicyEvent::RuleRemoved { name }.into(),
-        EventContent::ContactSet { contact } => PolicyEvent::ContactSet { contact }.into(),
-        EventContent::PrivateNamesSet { patterns } => {
-            PolicyEvent::PrivateNamesSet { patterns: each(&patterns, Pattern::parse)? }.into()
-        }
-        EventContent::AdvisoriesRead { changed: _, gone } => {
-            PolicyEvent::AdvisoriesRead { changed: Vec::new(), gone }.into()
-        }
-        EventContent::BundleImported { history, after, until } => {
-            PolicyEvent::BundleImported { history, after, until }.into()
-        }
-        EventContent::TeamCreated { team } => {
-            AccessEvent::TeamCreated { team: TeamName::parse(&team)? }.into()
-        }
-        EventContent::TeamRemoved { team } => {
-            AccessEvent::TeamRemoved { team: TeamName::parse(&team)? }.into()
-        }
-        EventContent::TeamGroupsSet { team, groups } => {
-            AccessEvent::TeamGroupsSet { team: TeamName::parse(&team)?, groups }.into()
-        }
-        EventContent::MemberAdded { team, login } => {
-            AccessEvent::MemberAdded { team: TeamName::parse(&team)?, login: Login::parse(&login)? }
-                .into()
-        }
-        EventContent::MemberRemoved { team, login } => AccessEvent::MemberRemoved {
-            team: TeamName::parse(&team)?,
-            login: Login::parse(&login)?,
-        }
-        .into(),
-        EventContent::JobsTrusted { trust, login, issuer, claims, scopes, crates } => {
-            let trust = TrustedPipeline {
-                id: TrustId::parse(&trust)?,
-                login: Login::parse(&login)?,
-                issuer,
-                claims,
-                scopes: each(&scopes, Scope::parse)?,
-                crates: each(&crates, Pattern::parse)?,
-            };
-            AccessEvent::JobsTrusted { trust }.into()
-        }
-        EventContent::JobsDistrusted { trust } => {
-            AccessEvent::JobsDistrusted { trust: TrustId::parse(&trust)? }.into()
-        }
-        EventContent::IdsPinned { trust, ids } => {
-            AccessEvent::IdsPinned { trust: TrustId::parse(&trust)?, ids }.into()
-        }
-        EventContent::ReadingLimited { crates, readers } => AccessEvent::ReadingLimited {
-            crates: Pattern::parse(&crates)?,
-            readers: each(&readers, Owner::parse)?,
-        }
-        .into(),
-        EventContent::ReadingOpened { crates } => {
-            AccessEvent::ReadingOpened { crates: Pattern::parse(&crates)? }.into()
-        }
-        EventContent::NamespaceClaimed { pattern, owner } => AccessEvent::NamespaceClaimed {
-            pattern: Pattern::parse(&pattern)?,
-            owner: NameOwner::parse(&owner)?,
-        }
-        .into(),
-        EventContent::NamespaceReleased { pattern } => {
-            AccessEvent::NamespaceReleased { pattern: Pattern::parse(&pattern)? }.into()
-        }
-        EventContent::NamespacesRequired {} => AccessEvent::NamespacesRequired.into(),
-        EventContent::AccountLinked { login } => {
-            IdentityEvent::AccountLinked { login: Login::parse(&login)? }.into()
-        }
-        EventContent::SessionBegun { expires_at, job } => SessionEvent::SessionBegun {
             hash: TokenHash([0; 32]),
-            expires_at_ms: time_ms(&expires_at)?,
-            job: job.map(parse_job).transpose()?,
-        }
-        .into(),
-        EventContent::SessionEnded {} => SessionEvent::SessionEnded.into(),
-        EventContent::PackageCreated {} => PackageEvent::PackageCreated.into(),
-        EventContent::FilesPublished { version, files, description, build } => {
-            let upload = Upload {
-                imported: files.iter().filter_map(origin).collect::<Result<_, _>>()?,
-                version,
-                files: files.into_iter().map(package_file).collect::<Result<_, _>>()?,
-                description,
-                facts: Vec::new(),
-                build: build.unwrap_or_default(),
-            };
-            let upload = Box::new(upload);
-            PackageEvent::FilesPublished { upload }.into()
-        }
-        EventContent::VersionMarked { version, mark, message } => {
-            PackageEvent::VersionMarked { version, mark: Mark::parse(&mark)?, message }.into()
-        }
-        EventContent::PublicFileUsed { file } => {
-            PublicEvent::PublicFileUsed { file: fetched_file(file)? }.into()
-        }
-        EventContent::PublicFileStored { file } => {
-            PublicEvent::PublicFileStored { file: fetched_file(file)? }.into()
-        }
-        EventContent::PublicFileAccepted { file, checksum } => {
-            PublicEvent::PublicFileAccepted { file, checksum: Checksum::parse(&checksum)? }.into()
-        }
-        EventContent::PublicVersionRemoved { version } => {
-            PublicEvent::PublicVersionRemoved { version }.into()
-        }
-        EventContent::PublicVersionRestored { version } => {
-            PublicEvent::PublicVersionRestored { version }.into()
-        }
-        EventContent::PublicVersionReported { version, advisories, rule } => {
-            PublicEvent::PublicVersionReported { version, advisories, rule }.into()
-        }
-        EventContent::DistTagSet { tag, version } => {
-            PackageEvent::DistTagSet { tag, version }.into()
-        }
-        EventContent::DocsStored { version, library, pages, static_files } => {
-            CrateEvent::DocsStored {
-                version: Version::parse(&version)?,
-                docs: StoredDocs {
-                    library,
-                    pages: stored_archive(&pages)?,
-                    static_files: static_files.as_ref().map(stored_archive).transpose()?,
-                },
-            }
-            .into()
-        }
-        EventContent::DocsRemoved { version } => {
-            CrateEvent::DocsRemoved { version: Version::parse(&version)? }.into()
-        }
-        EventContent::BlobAdded { digest, bytes, object } => ImageEvent::BlobAdded {
-            digest: ContentDigest::parse(&digest)?,
+            scopes: scopes.to_domain()?,
+            crates: crates.to_domain()?,
+            expires_at_ms: expires_at.to_domain()?,
+        })
+    }
+    EventContent::IndexRead { all, gone, lines_bytes: _, etag } => {
+        let lines = PackedLines::default();
+        let gone = gone.to_domain()?;
+        Event::Upstream(UpstreamEvent::IndexRead { lines, all, gone, etag, seen: Vec::new() })
+    }
+    EventContent::AdvisoriesRead { changed: _, gone } => {
+        Event::Policy(PolicyEvent::AdvisoriesRead { changed: Vec::new(), gone })
+    }
+    EventContent::JobsTrusted { trust, login, issuer, claims, scopes, crates } => {
+        let trust = TrustedPipeline {
+            id: trust.to_domain()?,
+            login: login.to_domain()?,
+            issuer,
+            claims,
+            scopes: scopes.to_domain()?,
+            crates: crates.to_domain()?,
+        };
+        Event::Access(AccessEvent::JobsTrusted { trust })
+    }
+    EventContent::SessionBegun { expires_at, job } => Event::Session(SessionEvent::SessionBegun {
+        hash: TokenHash([0; 32]),
+        expires_at_ms: expires_at.ms(),
+        job: job.to_domain()?,
+    }),
+    EventContent::FilesPublished { version, files, description, build } => {
+        let upload = Box::new(Upload {
+            imported: files.iter().filter_map(origin).collect::<Result<_, _>>()?,
+            version,
+            files: files.to_domain()?,
+            description,
+            facts: Vec::new(),
+            build: build.unwrap_or_default(),
+        });
+        Event::Package(PackageEvent::FilesPublished { upload })
+    }
+    EventContent::DeletionScheduled { releases, rule, scheduled_on, delete_on } => {
+        let deletion =
+            ScheduledDeletion { rule, scheduled_on: scheduled_on.0, delete_on: delete_on.0 };
+        Event::Package(PackageEvent::DeletionScheduled { releases, deletion })
+    }
+    EventContent::ManifestPushed {
+        digest, bytes, object, media_type, artifact_type, subject, parts, index_blobs,
+    } => {
+        let manifest = Box::new(ImageManifest {
+            digest: digest.to_domain()?,
             bytes,
-            object: ObjectId::parse(&object)?,
-        }
-        .into(),
-        EventContent::ManifestPushed {
-            digest,
-            bytes,
-            object,
-            media_type,
+            object: object.to_domain()?,
+            media_type: media_type.to_domain()?,
             artifact_type,
-            subject,
-            parts,
-            index_blobs,
-        } => {
-            let manifest = ImageManifest {
-                digest: ContentDigest::parse(&digest)?,
-                bytes,
-                object: ObjectId::parse(&object)?,
-                media_type: ManifestType::parse(&media_type)?,
-                artifact_type,
-                subject: subject.as_deref().map(ContentDigest::parse).transpose()?,
-                parts: each(&parts, ContentDigest::parse)?.into_iter().collect(),
-                index_blobs: each(&index_blobs, ContentDigest::parse)?.into_iter().collect(),
-            };
-            let manifest = Box::new(manifest);
-            ImageEvent::ManifestPushed { manifest }.into()
-        }
-        EventContent::TagSet { tag, digest } => {
-            ImageEvent::TagSet { tag: Tag::parse(&tag)?, digest: ContentDigest::parse(&digest)? }
-                .into()
-        }
-        EventContent::TagRemoved { tag, digest } => ImageEvent::TagRemoved {
-            tag: Tag::parse(&tag)?,
-            digest: ContentDigest::parse(&digest)?,
-        }
-        .into(),
-        EventContent::ManifestRemoved { digest } => {
-            ImageEvent::ManifestRemoved { digest: ContentDigest::parse(&digest)? }.into()
-        }
-        EventContent::ManifestBlocked { digest, reason } => {
-            ImageEvent::ManifestBlocked { digest: ContentDigest::parse(&digest)?, reason }.into()
-        }
-        EventContent::ManifestUnblocked { digest } => {
-            ImageEvent::ManifestUnblocked { digest: ContentDigest::parse(&digest)? }.into()
-        }
-        EventContent::BlobsRemoved { digests } => {
-            ImageEvent::BlobsRemoved { digests: each(&digests, ContentDigest::parse)? }.into()
-        }
-        EventContent::VersionRetired { version, rule, restorable_until } => {
-            PackageEvent::VersionRetired {
-                version,
-                rule,
-                restorable_until_ms: time_ms(&restorable_until)?,
-            }
-            .into()
-        }
-        EventContent::VersionRestored { version } => {
-            PackageEvent::VersionRestored { version }.into()
-        }
-        EventContent::VersionExpired { version } => PackageEvent::VersionExpired { version }.into(),
-        EventContent::KeepSet { release, reason } => {
-            PackageEvent::KeepSet { release, reason }.into()
-        }
-        EventContent::DeletionScheduled { releases, rule, scheduled_on, delete_on } => {
-            let day = |date: &str| time_ms(&format!("{date}T00:00:00Z")).map(day_of);
-            let deletion = ScheduledDeletion {
-                rule,
-                scheduled_on: day(&scheduled_on)?,
-                delete_on: day(&delete_on)?,
-            };
-            PackageEvent::DeletionScheduled { releases, deletion }.into()
-        }
-        EventContent::DeletionCanceled { releases } => {
-            PackageEvent::DeletionCanceled { releases }.into()
-        }
-        EventContent::ManifestRetired { digest, tags, rule, restorable_until } => {
-            ImageEvent::ManifestRetired {
-                digest: ContentDigest::parse(&digest)?,
-                tags: each(&tags, Tag::parse)?,
-                rule,
-                restorable_until_ms: time_ms(&restorable_until)?,
-            }
-            .into()
-        }
-        EventContent::ManifestRestored { digest, tags } => ImageEvent::ManifestRestored {
-            digest: ContentDigest::parse(&digest)?,
-            tags: each(&tags, Tag::parse)?,
-        }
-        .into(),
-        EventContent::ManifestExpired { digest } => {
-            ImageEvent::ManifestExpired { digest: ContentDigest::parse(&digest)? }.into()
-        }
-        EventContent::QuotaSet { team, bytes } => {
-            AccessEvent::QuotaSet { team: TeamName::parse(&team)?, bytes }.into()
-        }
-        // The checkers only ask who has changed the stream `storage`.
-        EventContent::RulesApplied { .. } => {
-            StorageEvent::RulesApplied { rules: RetentionRules::default() }.into()
-        }
-        EventContent::RunCompleted { .. } => {
-            StorageEvent::RunCompleted { summary: RunSummary::default() }.into()
-        }
-        EventContent::QuotaLevelChanged { team, used_bytes, quota_bytes, .. } => {
-            StorageEvent::QuotaLevelChanged {
-                team: TeamName::parse(&team)?,
-                used_bytes,
-                quota_bytes,
-                level: QuotaLevel::default(),
-            }
-            .into()
-        }
-        EventContent::SbomStored { release, origin, checksum, bytes, packages } => {
-            let named = SbomOrigin::ALL.into_iter().find(|it| it.as_str() == origin);
-            Event::Sbom(SbomEvent::Stored {
-                release,
-                origin: named.ok_or("an unknown origin")?,
-                list: SbomObject {
-                    object: ObjectId::UNSTORED,
-                    checksum: Checksum::parse(&checksum)?,
-                    bytes,
-                    packages,
-                },
-            })
-        }
-        EventContent::SbomFailed { release, reason } => {
-            Event::Sbom(SbomEvent::Failed { release, reason })
-        }
-        EventContent::EcosystemNamed { ecosystem } => Event::Audit(AuditEvent::EcosystemNamed {
-            ecosystem: Ecosystem::named(&ecosystem).ok_or("an unknown ecosystem")?,
-        }),
-        EventContent::Dismissed { advisory, packages, reason, until, as_administrator } => {
-            Event::Audit(AuditEvent::Dismissed {
-                dismissal: Dismissal {
-                    advisory,
-                    packages: Pattern::parse(&packages)?,
-                    reason,
-                    until_ms: time_ms(&until)?,
-                },
-                as_administrator,
-            })
-        }
-        EventContent::DismissalEnded { advisory, packages, author } => {
-            Event::Audit(AuditEvent::DismissalEnded {
-                advisory,
-                packages: Pattern::parse(&packages)?,
-                author: Login::parse(&author)?,
-            })
-        }
-        EventContent::FindingsReported { .. } => {
-            Event::Findings(FindingsEvent::FindingsReported(Box::default()))
-        }
-    })
+            subject: subject.to_domain()?,
+            parts: parts.to_domain()?,
+            index_blobs: index_blobs.to_domain()?,
+        });
+        Event::Image(ImageEvent::ManifestPushed { manifest })
+    }
+    // The checkers only ask who has changed the stream `storage`.
+    EventContent::RulesApplied { .. } => {
+        Event::Storage(StorageEvent::RulesApplied { rules: RetentionRules::default() })
+    }
+    EventContent::RunCompleted { .. } => {
+        Event::Storage(StorageEvent::RunCompleted { summary: RunSummary::default() })
+    }
+    EventContent::QuotaLevelChanged { team, used_bytes, quota_bytes, .. } => {
+        let level = QuotaLevel::default();
+        let team = team.to_domain()?;
+        Event::Storage(StorageEvent::QuotaLevelChanged { team, used_bytes, quota_bytes, level })
+    }
+    EventContent::SbomStored { release, origin, checksum, bytes, packages } => {
+        let checksum = checksum.to_domain()?;
+        let list = SbomObject { object: ObjectId::UNSTORED, checksum, bytes, packages };
+        Event::Sbom(SbomEvent::Stored { release, origin: origin.to_domain()?, list })
+    }
+    EventContent::SbomFailed { release, reason } => {
+        Event::Sbom(SbomEvent::Failed { release, reason })
+    }
+    EventContent::Dismissed { advisory, packages, reason, until, as_administrator } => {
+        let dismissal =
+            Dismissal { advisory, packages: packages.to_domain()?, reason, until_ms: until.ms() };
+        Event::Audit(AuditEvent::Dismissed { dismissal, as_administrator })
+    }
+    EventContent::FindingsReported { .. } => {
+        Event::Findings(FindingsEvent::FindingsReported(Box::default()))
+    }
 }
 
 fn origin(file: &api::PackageFile) -> Option<Result<(String, FileOrigin), Rejection>> {
@@ -440,35 +249,6 @@ fn origin(file: &api::PackageFile) -> Option<Result<(String, FileOrigin), Reject
         sent.used_on.as_deref(),
     );
     Some(origin.map(|origin| (file.name.clone(), origin)))
-}
-
-fn package_file(file: api::PackageFile) -> Result<PackageFile, Rejection> {
-    Ok(PackageFile {
-        name: file.name,
-        checksum: Checksum::parse(&file.checksum)?,
-        bytes: file.bytes,
-        hashes: None,
-        object: None,
-    })
-}
-
-fn fetched_file(file: api::FetchedFile) -> Result<FetchedFile, Rejection> {
-    Ok(FetchedFile {
-        name: file.name,
-        version: file.version,
-        checksum: Checksum::parse(&file.checksum)?,
-        bytes: file.bytes,
-        license: file.license,
-        object: file.object.as_deref().map(ObjectId::parse).transpose()?,
-    })
-}
-
-fn stored_archive(archive: &api::DocsArchive) -> Result<StoredArchive, Rejection> {
-    Ok(StoredArchive {
-        checksum: Checksum::parse(&archive.checksum)?,
-        bytes: archive.bytes,
-        object: None,
-    })
 }
 
 fn version_facts(version: &str, facts: api::Facts) -> Result<VersionFacts, Rejection> {
@@ -510,30 +290,4 @@ fn dependency(dependency: api::Dependency) -> Dependency {
         bindep_target: dependency.bindep_target,
         lib: dependency.lib,
     }
-}
-
-fn parse_job(job: api::Job) -> Result<Job, Rejection> {
-    Ok(Job {
-        trust: TrustId::parse(&job.trust)?,
-        source: job.source,
-        commit: job.commit,
-        run: job.run,
-    })
-}
-
-/// Returns a rule with this name. Nothing else of it counts here.
-fn unconditional(name: String) -> Rule {
-    Rule {
-        name,
-        effect: Effect::Hide,
-        conditions: Vec::new(),
-        watch: true,
-        overrides: Vec::new(),
-        reason: None,
-        until_ms: None,
-    }
-}
-
-fn each<T>(texts: &[String], parse: fn(&str) -> Result<T, Rejection>) -> Result<Vec<T>, Rejection> {
-    texts.iter().map(|text| parse(text)).collect()
 }

@@ -298,9 +298,7 @@ fn refuse(status: u16) -> Outcome {
 
 /// The time of an event. Each event is one millisecond later than the one before it.
 pub(super) fn time(sequence: u64) -> String {
-    let at = i128::from(BEGAN_MS + sequence) * 1_000_000;
-    let at = time::OffsetDateTime::from_unix_timestamp_nanos(at).expect("a date");
-    at.format(&time::format_description::well_known::Rfc3339).expect("a date has this form")
+    cratekeeper_domain::Timestamp(BEGAN_MS + sequence).to_string()
 }
 
 fn facts(name: &str, version: &str) -> VersionFacts {
