@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use cratekeeper_tests::{
     Block, Client, NO_TOKEN, Page, Process, Scratch, Stage, cratekeeper, figure, free_port, pages,
-    released_pages, test_name, wait_for, workspace,
+    released_pages, shared_go_cache, test_name, wait_for, workspace,
 };
+use parking_lot::Mutex;
 use serde_json::Value;
 
 /// A reader's own cargo configuration, which the pages must not change. Its last line has no line break.
@@ -107,9 +108,21 @@ fn read_sources(directory: &Path, sources: &mut String) {
     }
 }
 
+/// Most pages have the same commands as in the previous release. If both tests run, the one that reaches such a page first checks it.
+fn is_first_run(page: &Page) -> bool {
+    static STARTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let blocks = page.blocks.iter().filter(|block| block.not_run.is_none());
+    let commands = Vec::from_iter(blocks.map(|block| &block.commands));
+    STARTED.lock().insert(format!("{} {:?} {commands:?}", page.path, page.stage))
+}
+
 /// Runs a page in an empty directory with an empty home. `cratekeeper` is the binary under test, and `deploy` and `docs` are those of the
 /// workspace.
 async fn run_page(page: &Page) {
+    if !is_first_run(page) {
+        return;
+    }
+
     let scratch =
         Scratch::named(&format!("{}-{}", test_name(), page.path.replace(['/', '.'], "-")));
     let place = scratch.path().join("place");
@@ -181,6 +194,9 @@ pub(crate) async fn bash(scratch: &Scratch, place: &Path, file: &Path) -> (bool,
         .env("CARGO_HOME", home.join(".cargo"))
         .env("CARGO_TARGET_DIR", scratch.path().join("target"))
         .env("CARGO_TERM_COLOR", "never")
+        .envs(shared_go_cache())
+        // Maven ends before Java's optimizing compiler pays off.
+        .env("MAVEN_OPTS", "-XX:TieredStopAtLevel=1")
         .stdin(Stdio::null())
         .kill_on_drop(true)
         .output();

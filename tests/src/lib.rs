@@ -126,7 +126,7 @@ pub use old_registries::{OldProduct, OldRegistry};
 pub use osv::{OsvDatabase, OsvReport};
 pub use otlp::{Collector, ReceivedSpan};
 pub use package::{Package, frame, frame_claiming};
-pub use package_clients::{ClientNetwork, PackageUser};
+pub use package_clients::{ClientNetwork, PackageUser, shared_go_cache};
 pub use pages::{Block, Page, Stage, pages, released_pages};
 pub use pods::{Manifests, Pods, Termination};
 pub use ports::free_port;

@@ -10,7 +10,7 @@ use toml::{Table, Value};
 
 use crate::binary::cratekeeper;
 use crate::bridge::Namespace;
-use crate::certificates::CertificateFiles;
+use crate::certificates::{Authority, CertificateFiles};
 use crate::client::{Client, NO_TOKEN};
 use crate::faults::Faults;
 use crate::ports::free_port;
@@ -76,6 +76,7 @@ impl Node {
             through: Vec::new(),
             inside: None,
         };
+        node.env("SSL_CERT_FILE", &unused_authority(scratch).display().to_string());
         node.set("node.name", name);
         node.set("node.data_dir", node.directory.display().to_string());
         node.set("http.listen", node.http.to_string());
@@ -119,7 +120,7 @@ impl Node {
         let enter = self.inside.as_ref().map(Namespace::enter);
         command.extend(enter.iter().flatten().map(OsStr::new));
         command.extend(self.through.iter().map(OsStr::new));
-        command.push("env".as_ref());
+        command.extend(["env", "-u", "SSL_CERT_DIR"].map(OsStr::new));
         command.extend(environment.iter().map(OsStr::new));
         command.extend([
             program.as_os_str(),
@@ -331,6 +332,16 @@ impl Node {
     pub fn config(&self) -> &Path {
         &self.config
     }
+}
+
+/// Returns a file that replaces the system's CA certificates. A node would parse hundreds of them for each of its HTTP clients, and no
+/// test needs one. A client cannot be created with none.
+fn unused_authority(scratch: &Scratch) -> PathBuf {
+    let file = scratch.path().join("system-ca.crt");
+    if !file.exists() {
+        fs::write(&file, Authority::new("unused").pem).expect("the test's directory is writable");
+    }
+    file
 }
 
 fn unset(settings: &mut Table, key: &str) {

@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 use tokio::task::JoinSet;
 
-use crate::binary::tools;
+use crate::binary::{target_profile_dir, tools};
 use crate::cargo::Outcome;
 use crate::process::Process;
 use crate::scratch::{Scratch, figure};
@@ -138,6 +138,14 @@ pub(crate) fn places() -> Vec<PathBuf> {
     own.into_iter().chain(std::env::split_paths(&path)).collect()
 }
 
+/// The variables with which all users of Go share compiled code, because the standard library needs half a minute. Entries are found by the
+/// hash of their sources, and each user still downloads all modules.
+pub fn shared_go_cache() -> [(&'static str, String); 2] {
+    let cache = target_profile_dir().join("go-build").display().to_string();
+    // Go would also keep an index of each module there by its path, which can have other content in the next run.
+    [("GOCACHE", cache), ("GODEBUG", "goindex=0".to_owned())]
+}
+
 /// A person or job that uses clients in a [`ClientNetwork`].
 #[derive(Debug, Clone)]
 pub struct PackageUser {
@@ -181,6 +189,7 @@ impl PackageUser {
             .env("XDG_CACHE_HOME", self.home.join(".cache"))
             .env("PATH", path)
             .env("LANG", "C.UTF-8")
+            .envs(shared_go_cache())
             .envs(self.variables.iter().map(|(name, value)| (name, value)))
             .stdin(std::process::Stdio::null())
             .kill_on_drop(true);

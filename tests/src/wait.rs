@@ -4,7 +4,10 @@ use std::time::{Duration, Instant};
 
 use time::OffsetDateTime;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(40);
+use crate::effort::prove_time;
+
+const PAUSE_MIN: Duration = Duration::from_millis(40);
+const PAUSE_MAX: Duration = Duration::from_millis(200);
 
 /// Time limit for whatever must happen eventually. Only a test that hangs reaches it, however busy the machine is.
 pub const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
@@ -28,13 +31,23 @@ pub async fn wait_for_within<T>(
     limit: Duration,
     mut probe: impl AsyncFnMut() -> Option<T>,
 ) -> T {
-    let deadline = Instant::now() + limit;
+    let began = Instant::now();
     loop {
+        let probed = Instant::now();
         if let Some(value) = probe().await {
             return value;
         }
-        assert!(Instant::now() < deadline, "not within {limit:?}: {what}");
-        tokio::time::sleep(POLL_INTERVAL).await;
+        assert!(began.elapsed() < limit, "not within {limit:?}: {what}");
+        tokio::time::sleep(pause(probed.elapsed())).await;
+    }
+}
+
+/// Tests share few processors, and a probe such as all metrics is expensive. So slow probes run less often, except in
+/// `scripts/prove`, which measures times.
+fn pause(probe: Duration) -> Duration {
+    match prove_time() {
+        None => (4 * probe).clamp(PAUSE_MIN, PAUSE_MAX),
+        Some(_) => PAUSE_MIN,
     }
 }
 

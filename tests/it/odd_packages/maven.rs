@@ -100,7 +100,7 @@ async fn resolve(registry: &Registry, artifacts: &[(&str, &str, &str)]) {
         texts(WITH_PLUGINS, "build").concat(),
     );
     user.write("pom.xml", pom("com.acme", "app", "1", &more));
-    user.ok("mvn --batch-mode --quiet --settings settings.xml -Dmaven.repo.local=cache compiler:compile").await;
+    user.ok("MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn --batch-mode --quiet --settings settings.xml -Dmaven.repo.local=cache compiler:compile").await;
     for (artifact, version, content) in artifacts {
         let path = format!("cache/com/acme/{artifact}/{version}/{artifact}-{version}.jar");
         let found = fs::read(user.home().join(&path)).expect(&path);

@@ -190,7 +190,7 @@ async fn deploy(company: &Company, network: &ClientNetwork, name: &str, version:
     job.write("pom.xml", pom);
     job.write("src/main/java/Main.java", "class Main {}");
     job.ok(&format!(
-        "mvn --batch-mode --quiet -Duser.home=$HOME -s .m2/settings.xml -Dmaven.repo.local=$HOME/cache deploy -DaltDeploymentRepository=acme::default::{url}/maven/"
+        "MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn --batch-mode --quiet -Duser.home=$HOME -s .m2/settings.xml -Dmaven.repo.local=$HOME/cache deploy -DaltDeploymentRepository=acme::default::{url}/maven/"
     ))
     .await;
 }

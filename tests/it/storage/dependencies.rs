@@ -61,7 +61,7 @@ const INSTALLS: [(&str, &str); 5] = [
     // Maven needs no plugin to get an extension with its dependencies.
     (
         MAVEN,
-        r"mvn --batch-mode --settings settings.xml -Dmaven.repo.local=got validate >&2
+        r"MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn --batch-mode --settings settings.xml -Dmaven.repo.local=got validate >&2
         ls got/com/acme/*/*/*.jar | cut -d / -f 4,5 | tr / ' '",
     ),
     (
