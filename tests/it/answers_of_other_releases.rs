@@ -85,7 +85,11 @@ fn answer(document: &Value, schema: &Value) -> Value {
             fields.chain([("added_later", json!("new"))]).collect()
         }
         Some("array") => json!([answer(document, &schema["items"])]),
-        Some("string") => json!("new"),
+        Some("string") => match schema["format"].as_str() {
+            Some("date-time") => json!("2026-11-21T12:00:00Z"),
+            Some("date") => json!("2026-11-21"),
+            _ => json!("new"),
+        },
         Some("integer") => json!(1),
         Some("boolean") => json!(true),
         // The field can be null.
