@@ -141,13 +141,13 @@ impl Feeds {
         if let Some(known) = self.current(&key, writes) {
             return Ok(known);
         }
-        let (feeds, app) = (self.clone(), Arc::clone(app));
-        let reading = read_blocking(move || {
+        let feeds = self.clone();
+        read_blocking(app, move |app| {
             // Another request may have rendered it in the meantime.
             if let Some(known) = feeds.current(&key, writes) {
                 return Ok(known);
             }
-            let xml = render(&app, &visibility, &key.1)?;
+            let xml = render(app, &visibility, &key.1)?;
             let rendered = Rendered {
                 writes,
                 etag: format!("\"{}\"", Checksum::of(xml.as_bytes())),
@@ -156,8 +156,8 @@ impl Feeds {
             let bytes = rendered.xml.len();
             feeds.0.insert(key, rendered.clone(), bytes);
             Ok(rendered)
-        });
-        reading.await
+        })
+        .await
     }
 
     fn current(&self, key: &(Audience, FeedSubject), writes: u64) -> Option<Rendered> {

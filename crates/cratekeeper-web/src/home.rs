@@ -111,16 +111,17 @@ async fn public_in_use(visit: &Visit) -> Result<CachedPackages, ApiError> {
     }
 
     let now_ms = visit.now_ms();
-    let checking = visit.read(move |app, visibility| {
-        for row in std::mem::take(&mut cached.rows) {
-            let listed = list_cached(app, visibility, &row, now_ms)?;
-            if listed.is_some_and(|it| it.usability < Usability::SomeMalware) {
-                cached.rows.push(row);
+    visit
+        .read(move |app, visibility| {
+            for row in std::mem::take(&mut cached.rows) {
+                let listed = list_cached(app, visibility, &row, now_ms)?;
+                if listed.is_some_and(|it| it.usability < Usability::SomeMalware) {
+                    cached.rows.push(row);
+                }
             }
-        }
-        Ok(cached)
-    });
-    checking.await
+            Ok(cached)
+        })
+        .await
 }
 
 fn new_versions(catalog: &Catalog) -> Vec<(PackageId, String)> {
@@ -131,7 +132,7 @@ fn new_versions(catalog: &Catalog) -> Vec<(PackageId, String)> {
 impl StartLists {
     /// Without reading limits, all visitors share one catalog.
     async fn catalog(&self, visit: &Visit) -> Option<(Arc<Catalog>, Visibility)> {
-        let app = Arc::clone(&visit.app);
+        let app = &visit.app;
         // Read first. If something changes from here on, the next request reads the lists again.
         let (writes, access) = (app.cluster.package_writes(), app.cluster.access());
         let visibility = visit.visibility();
@@ -139,31 +140,31 @@ impl StartLists {
         let audience = caller.and_then(|caller| audience(&caller.account, &visibility));
         let lists = self.of(access, (audience, false));
         let seen = visibility.clone();
-        let reading = read_blocking(move || catalog::read(&app, &seen));
+        let reading = read_blocking(app, move |app| catalog::read(app, &seen));
         Some((lists.catalog.get(writes, logged(reading)).await.value()?, visibility))
     }
 
     /// `None` if the visitor is signed out, or if nothing is known yet.
     async fn own(&self, visit: &Visit, verdicts: &Arc<Verdicts>) -> Option<Reading<OwnPackages>> {
         let caller = visit.signed_in()?;
-        let app = Arc::clone(&visit.app);
+        let app = &visit.app;
         let (writes, access) = (app.cluster.package_writes(), app.cluster.access());
         let (visibility, sees_all) = (visit.visibility(), sees_logins(caller));
         let lists = self.of(access, (audience(&caller.account, &visibility), sees_all));
-        let (owners, seen) = (with_teams(&app, &caller.account), Arc::clone(verdicts));
+        let (owners, seen) = (with_teams(app, &caller.account), Arc::clone(verdicts));
         let query = OverviewQuery {
             owners: if sees_all { Vec::new() } else { owners.clone() },
             kind: Some("malware".to_owned()),
             ..OverviewQuery::default()
         };
-        let read = move || own::read(&app, &visibility, &seen, &owners);
+        let read = read_blocking(app, move |app| own::read(app, &visibility, &seen, &owners));
         let (changes, counted) = (writes + verdicts.changes(), Arc::clone(verdicts));
-        let counting = read_blocking(move || Ok(counted.overview(&query)?.total));
+        let counting = read_blocking(app, move |_| Ok(counted.overview(&query)?.total));
         let count = lists.with_malware.get(changes, logged(counting)).await;
         let has_stale_count = count.is_stale();
         let with_malware = *count.value()?;
 
-        let reading = lists.own.get(changes, logged(read_blocking(read))).await;
+        let reading = lists.own.get(changes, logged(read)).await;
         let is_stale = has_stale_count || reading.is_stale();
         let mut own = reading.value()?;
         let shown = Arc::make_mut(&mut own);

@@ -112,20 +112,21 @@ async fn packages(
     let (kind, sees_people) = (filter.kind, administrator(visit).is_ok());
     let verdicts = Verdicts::fresh(&visit.app, visit.visibility()).await;
 
-    let reading = visit.read(move |app, _| {
-        let row = |package: &PackageOverview| {
-            let id = PackageId::parse(&package.package)?;
-            let mut owners = Vec::from_iter(app.cluster.owners(&id)?);
-            owners.retain(|owner| sees_people || matches!(owner, Owner::Team(_)));
-            let mut problems = verdicts.problems(&id)?;
-            problems.sort_by_key(|problem| problem.fault.kind() != kind);
-            Ok(ProblemRow { id, package: package.clone(), owners, problems })
-        };
-        let overview = verdicts.overview(&query)?;
-        let rows = overview.packages.iter().map(row).collect::<Result<_, ApiError>>()?;
-        Ok((overview, rows))
-    });
-    reading.await
+    visit
+        .read(move |app, _| {
+            let row = |package: &PackageOverview| {
+                let id = PackageId::parse(&package.package)?;
+                let mut owners = Vec::from_iter(app.cluster.owners(&id)?);
+                owners.retain(|owner| sees_people || matches!(owner, Owner::Team(_)));
+                let mut problems = verdicts.problems(&id)?;
+                problems.sort_by_key(|problem| problem.fault.kind() != kind);
+                Ok(ProblemRow { id, package: package.clone(), owners, problems })
+            };
+            let overview = verdicts.overview(&query)?;
+            let rows = overview.packages.iter().map(row).collect::<Result<_, ApiError>>()?;
+            Ok((overview, rows))
+        })
+        .await
 }
 
 /// Returns an account and its teams.

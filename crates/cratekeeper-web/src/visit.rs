@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use axum::body::Body;
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_domain::{Format, RequestId, Scope, Visibility};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::{Caller, unconfirmed, visibility_for};
@@ -136,8 +136,8 @@ impl Visit {
         &self,
         work: impl FnOnce(&App, &Visibility) -> Result<T, ApiError> + Send + 'static,
     ) -> BoxFuture<'static, Result<T, ApiError>> {
-        let (app, visibility) = (Arc::clone(&self.app), self.visibility());
-        Box::pin(read_blocking(move || work(&app, &visibility)))
+        let visibility = self.visibility();
+        read_blocking(&self.app, move |app| work(app, &visibility))
     }
 
     /// Returns what a form of this page has just changed, as it was given to [`super::form::report_change`].

@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use cratekeeper_backup::BackupStatusCache;
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{ClusterPage, ClusterState};
 use cratekeeper_services::app::App;

@@ -130,7 +130,8 @@ fn lines(
                 return Ok(None);
             }
             let end = until.min(after + BATCH);
-            let lines = read_blocking(move || search.json_lines(&app.cluster, after, end)).await;
+            let lines =
+                read_blocking(&app, move |app| search.json_lines(&app.cluster, after, end)).await;
             lines.map(|lines| Some((lines, end))).map_err(|error| {
                 tracing::error!(?error, after, "a download of the history failed");
                 io::Error::other("cannot read the history")

@@ -59,8 +59,8 @@ impl DocsReader {
 
     /// Returns a crate, whichever spelling of its name is used.
     pub(super) async fn krate(&self, name: &str) -> Result<CrateSummary, ApiError> {
-        let (app, visibility) = (Arc::clone(&self.app), self.visibility.clone());
+        let visibility = self.visibility.clone();
         let name = name.to_owned();
-        read_blocking(move || crates::summary(&app, &visibility, &name)).await
+        read_blocking(&self.app, move |app| crates::summary(app, &visibility, &name)).await
     }
 }

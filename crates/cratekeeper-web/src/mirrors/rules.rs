@@ -49,32 +49,34 @@ pub(super) async fn list(
     let sees_details = sees_names(visit);
     let chosen = upstream.and_then(|name| Some((name.to_owned(), format_of(&visit.app, name)?)));
     let pages = Arc::clone(&visit.pages);
-    let reading = visit.read(move |app, _| {
-        let mut changes = pages.rule_authors.0.lock();
-        let last = app.cluster.position(&StreamId::Policy)?;
-        // Read second, so that it has all rules of the events up to there.
-        let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
-        changes.follow(app, &policy, last)?;
+    visit
+        .read(move |app, _| {
+            let mut changes = pages.rule_authors.0.lock();
+            let last = app.cluster.position(&StreamId::Policy)?;
+            // Read second, so that it has all rules of the events up to there.
+            let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
+            changes.follow(app, &policy, last)?;
 
-        let (mut rules, access) = (changes.rules(&policy), app.cluster.access());
-        let unlisted = (policy.rules.len() + policy.denials.count()).saturating_sub(rules.len());
-        rules.retain(|rule| {
-            rule.until_ms.is_none_or(|end_ms| now_ms < end_ms)
-                && chosen.as_ref().is_none_or(|(name, format)| concerns(rule, name, *format))
-                && (sees_details || !has_private_name(rule, &policy, &access))
-        });
-        let total = rules.len();
-        let (shown, neighbors) = part.of(rules);
-        let rows = shown.into_iter().map(|rule| row(rule, changes.author(rule, last)));
-        let listed = Rules {
-            rows: rows.collect(),
-            total,
-            unlisted,
-            private_names: policy.private_names.clone(),
-        };
-        Ok((listed, neighbors))
-    });
-    reading.await
+            let (mut rules, access) = (changes.rules(&policy), app.cluster.access());
+            let unlisted =
+                (policy.rules.len() + policy.denials.count()).saturating_sub(rules.len());
+            rules.retain(|rule| {
+                rule.until_ms.is_none_or(|end_ms| now_ms < end_ms)
+                    && chosen.as_ref().is_none_or(|(name, format)| concerns(rule, name, *format))
+                    && (sees_details || !has_private_name(rule, &policy, &access))
+            });
+            let total = rules.len();
+            let (shown, neighbors) = part.of(rules);
+            let rows = shown.into_iter().map(|rule| row(rule, changes.author(rule, last)));
+            let listed = Rules {
+                rows: rows.collect(),
+                total,
+                unlisted,
+                private_names: policy.private_names.clone(),
+            };
+            Ok((listed, neighbors))
+        })
+        .await
 }
 
 impl Changes {

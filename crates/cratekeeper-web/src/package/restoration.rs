@@ -39,8 +39,8 @@ pub(super) async fn restore(
     catch_up(app).await?;
     let digest = last_content(app, image, tag)?;
     if !app.cluster.has_image_manifest(image, &digest)? {
-        let (reading, name) = (Arc::clone(app), image.clone());
-        let removed = read_blocking(move || Ok(removed_with_parts(&reading, &name, digest)?));
+        let name = image.clone();
+        let removed = read_blocking(app, move |app| Ok(removed_with_parts(app, &name, digest)?));
         for manifest in removed.await? {
             let push = push_of(stored_again(app, manifest).await?, None);
             caller.execute_another(push.of(image.clone())).await?;

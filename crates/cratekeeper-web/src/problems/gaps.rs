@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Format, Namespace};
 use cratekeeper_http::error::ApiError;

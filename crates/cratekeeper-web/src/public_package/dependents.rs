@@ -31,22 +31,23 @@ pub(super) async fn list(
     let users = Verdicts::recent(&visit.app, visit.visibility()).await.users_of(&stream)?;
     let number = visit.parameter("page").unwrap_or_default();
     let address = format!("/upstream/{krate}?tab=dependents&page=");
-    let reading = visit.read(move |app, visibility| {
-        let mut visible = Vec::with_capacity(users.len());
-        for (name, version) in users {
-            if app.cluster.can_see(visibility, &name)? {
-                visible.push((name, Version::parse(&version)?));
+    visit
+        .read(move |app, visibility| {
+            let mut visible = Vec::with_capacity(users.len());
+            for (name, version) in users {
+                if app.cluster.can_see(visibility, &name)? {
+                    visible.push((name, Version::parse(&version)?));
+                }
             }
-        }
-        let (shown, neighbors) = part_at(visible, &address, &number, ROWS_MAX);
-        let mut choices = Choices::new(Format::Crate, versions.iter().map(ToString::to_string));
-        let mut rows = Vec::with_capacity(shown.len());
-        for user in shown {
-            rows.extend(row(app, visibility, user, &stream, &mut choices)?);
-        }
-        Ok(MirroredTab::Dependents { rows, neighbors })
-    });
-    reading.await
+            let (shown, neighbors) = part_at(visible, &address, &number, ROWS_MAX);
+            let mut choices = Choices::new(Format::Crate, versions.iter().map(ToString::to_string));
+            let mut rows = Vec::with_capacity(shown.len());
+            for user in shown {
+                rows.extend(row(app, visibility, user, &stream, &mut choices)?);
+            }
+            Ok(MirroredTab::Dependents { rows, neighbors })
+        })
+        .await
 }
 
 /// Returns `None` if the crate only has the name of the mirrored one.

@@ -61,19 +61,20 @@ pub(super) async fn page_of(
     page: usize,
 ) -> Result<PackageMatches, ApiError> {
     let skip = (page - 1) * PACKAGES_PER_PAGE;
-    let looking = visit.read(move |app, visibility| {
-        let Some(format) = format else {
-            return list_packages(app, visibility, query, skip, PACKAGES_PER_PAGE);
-        };
-        let all = list_packages(app, visibility, query.clone(), 0, 0)?;
-        let mut narrowed = query;
-        narrowed.formats = vec![format];
-        Ok(PackageMatches {
-            matches: all.matches,
-            ..search(app, visibility, narrowed, skip, PACKAGES_PER_PAGE)?
+    visit
+        .read(move |app, visibility| {
+            let Some(format) = format else {
+                return list_packages(app, visibility, query, skip, PACKAGES_PER_PAGE);
+            };
+            let all = list_packages(app, visibility, query.clone(), 0, 0)?;
+            let mut narrowed = query;
+            narrowed.formats = vec![format];
+            Ok(PackageMatches {
+                matches: all.matches,
+                ..search(app, visibility, narrowed, skip, PACKAGES_PER_PAGE)?
+            })
         })
-    });
-    looking.await
+        .await
 }
 
 /// Returns the best matches of all formats, after the first `skip`. Looks at all packages, so it blocks for a while.
@@ -119,16 +120,17 @@ pub(super) async fn unusable(
     format: Option<Format>,
 ) -> Result<Vec<PackageId>, ApiError> {
     let formats = format.map_or_else(|| served(&visit.app), |format| vec![format]);
-    let looking = visit.read(move |app, visibility| {
-        let mut packages = Vec::new();
-        for format in formats {
-            let found = app.cluster.packages(format, visibility)?;
-            packages.extend(found.ok_or_else(not_prepared)?);
-        }
-        packages.truncate(PACKAGES_PER_PAGE);
-        Ok(packages)
-    });
-    looking.await
+    visit
+        .read(move |app, visibility| {
+            let mut packages = Vec::new();
+            for format in formats {
+                let found = app.cluster.packages(format, visibility)?;
+                packages.extend(found.ok_or_else(not_prepared)?);
+            }
+            packages.truncate(PACKAGES_PER_PAGE);
+            Ok(packages)
+        })
+        .await
 }
 
 /// Returns the formats of this registry.

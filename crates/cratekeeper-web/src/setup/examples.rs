@@ -22,10 +22,9 @@ const EXAMPLE_BYTES_MAX: usize = 100;
 
 /// If this fails, the steps have placeholders.
 pub(super) async fn add_examples(app: &Arc<App>, visibility: Visibility, setup: &mut Setup) {
-    let app = Arc::clone(app);
     let formats: Vec<Format> = setup.clients.iter().map(|it| it.format).collect();
-    let looking = read_blocking(move || {
-        let find = |format| example(&app, &visibility, format).ok().flatten();
+    let looking = read_blocking(app, move |app| {
+        let find = |format| example(app, &visibility, format).ok().flatten();
         Ok(formats.into_iter().map(find).collect::<Vec<_>>())
     });
     let found = looking.await.unwrap_or_default();

@@ -25,34 +25,36 @@ pub(super) async fn find(
         return Ok(LeavingPackages { is_computing: true, ..LeavingPackages::default() });
     };
 
-    let reading = visit.read(move |app, visibility| {
-        let (cluster, mut packages) = (&app.cluster, Vec::new());
-        let storage = cluster.storage();
-        for (id, sums) in &known.packages {
-            let Some(first_day) =
-                sums.first_day.filter(|_| format.is_none_or(|it| it == id.format()))
-            else {
-                continue;
-            };
-            if let Some(team) = &team
-                && team_of(cluster, id)?.as_ref().map_or(NO_TEAM, TeamName::as_str) != team.as_str()
-            {
-                continue;
+    visit
+        .read(move |app, visibility| {
+            let (cluster, mut packages) = (&app.cluster, Vec::new());
+            let storage = cluster.storage();
+            for (id, sums) in &known.packages {
+                let Some(first_day) =
+                    sums.first_day.filter(|_| format.is_none_or(|it| it == id.format()))
+                else {
+                    continue;
+                };
+                if let Some(team) = &team
+                    && team_of(cluster, id)?.as_ref().map_or(NO_TEAM, TeamName::as_str)
+                        != team.as_str()
+                {
+                    continue;
+                }
+                if sums.leaving > 0 && cluster.can_see_package(visibility, id)? {
+                    let rules = storage.rules().rules.iter().filter(|rule| rule.covers(id));
+                    packages.push(LeavingPackage {
+                        id: id.clone(),
+                        releases: sums.leaving,
+                        first_day,
+                        freed_bytes: sums.freed_bytes,
+                        rules: rules.map(|rule| rule.name.clone()).collect(),
+                    });
+                }
             }
-            if sums.leaving > 0 && cluster.can_see_package(visibility, id)? {
-                let rules = storage.rules().rules.iter().filter(|rule| rule.covers(id));
-                packages.push(LeavingPackage {
-                    id: id.clone(),
-                    releases: sums.leaving,
-                    first_day,
-                    freed_bytes: sums.freed_bytes,
-                    rules: rules.map(|rule| rule.name.clone()).collect(),
-                });
-            }
-        }
 
-        packages.sort_by_key(|it| (it.first_day, Reverse(it.freed_bytes)));
-        Ok(LeavingPackages { total: packages.len(), packages, ..LeavingPackages::default() })
-    });
-    reading.await
+            packages.sort_by_key(|it| (it.first_day, Reverse(it.freed_bytes)));
+            Ok(LeavingPackages { total: packages.len(), packages, ..LeavingPackages::default() })
+        })
+        .await
 }
