@@ -24,8 +24,7 @@ impl Job {
     }
 
     pub(crate) fn of(trust: &TrustId, claims: &Claims) -> Job {
-        let first =
-            |names: &[&str]| names.iter().filter_map(|name| claims.get(*name)).next().cloned();
+        let first = |names: &[&str]| names.iter().find_map(|name| claims.get(*name)).cloned();
         Job {
             trust: trust.clone(),
             source: Job::source_in(claims).map(str::to_owned),

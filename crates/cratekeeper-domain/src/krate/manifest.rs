@@ -82,7 +82,8 @@ fn validate(
     rules: &Rules,
 ) -> Result<ValidatedUpload, Rejection> {
     let imported = json.import.as_ref().map(ImportJson::read).transpose()?;
-    let rules = json.import.as_ref().map(|import| import.extend(rules)).as_ref().unwrap_or(rules);
+    let extended = json.import.as_ref().map(|import| import.extend(rules));
+    let rules = extended.as_ref().unwrap_or(rules);
     let name = CrateName::parse(&json.name)?;
     let version = Version::parse(&json.vers)?;
     if imported.is_none() {
