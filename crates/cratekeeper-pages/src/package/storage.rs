@@ -20,6 +20,8 @@ use crate::{Frame, Neighbors, RefusedForm, storage_address};
 
 /// Number of tags of one image that are named.
 const TAGS_MAX: usize = 3;
+const MARKS_UNKNOWN: &str =
+    "This node is still reading what is marked for deletion. Load this page again in a moment.";
 
 #[derive(Debug)]
 pub struct PackageStoragePage {
@@ -31,8 +33,8 @@ pub struct PackageStoragePage {
     pub rules: Vec<RetentionRule>,
     /// True if it has rules, but no forecast yet.
     pub is_computing: bool,
-    /// Number of releases in each of [`ReleaseList::ALL`].
-    pub counts: [usize; 3],
+    /// Number of releases in each of [`ReleaseList::ALL`]. `None` while the node cannot list them.
+    pub counts: Option<[usize; 3]>,
     pub list: ReleaseList,
     pub rows: Vec<ReleaseRow>,
     pub neighbors: Neighbors,
@@ -166,6 +168,10 @@ impl PackageStoragePage {
     }
 
     fn releases(&self) -> Markup {
+        let Some(counts) = self.counts else {
+            return html! { p.notice.warn role="status" { (MARKS_UNKNOWN) } };
+        };
+
         let noun = if self.is_image() { "Image" } else { "Version" };
         let mut columns = vec![noun, "Retention", "Last use", "Size"];
         columns.extend(self.may_change().then_some("Action"));
@@ -177,7 +183,7 @@ impl PackageStoragePage {
                 div.toolbar {
                     h2.hidden { (noun) "s" }
                     nav aria-label="Lists" {
-                        @for (list, count) in ReleaseList::ALL.into_iter().zip(self.counts) {
+                        @for (list, count) in ReleaseList::ALL.into_iter().zip(counts) {
                             a href={ "?tab=storage&show=" (list.word()) } aria-current=[(list == self.list).then_some("true")] {
                                 (list.names().1)
                                 @if !(list == ReleaseList::Leaving && self.is_computing) { " " span.count { (grouped(count)) } }
@@ -325,6 +331,11 @@ mod tests {
     use super::*;
 
     fn page(id: &str, releases: &[&str], may_change: bool, is_computing: bool) -> String {
+        PackageStoragePage { is_computing, ..example(id, releases, may_change) }
+            .render(&Frame::EXAMPLE)
+    }
+
+    fn example(id: &str, releases: &[&str], may_change: bool) -> PackageStoragePage {
         let mut head = PackageHead::example(id);
         head.storage.may_change = may_change;
         let rows = releases.iter().map(|release| ReleaseRow {
@@ -334,13 +345,13 @@ mod tests {
             bytes: 2048,
             status: ReleaseStatus::Leaving { day: 20_780, rule: "nightlies".to_owned() },
         });
-        let page = PackageStoragePage {
+        PackageStoragePage {
             head,
             usage: None,
             notes: Vec::new(),
             rules: Vec::new(),
-            is_computing,
-            counts: [10_000, 10_000, 0],
+            is_computing: false,
+            counts: Some([10_000, 10_000, 0]),
             list: ReleaseList::Leaving,
             rows: rows.collect(),
             neighbors: Neighbors::default(),
@@ -348,8 +359,7 @@ mod tests {
             seen_ms: 7,
             done: None,
             refused: RefusedForm::default(),
-        };
-        page.render(&Frame::EXAMPLE)
+        }
     }
 
     #[test]
@@ -373,6 +383,14 @@ mod tests {
             }
             assert!(text.len() < 30_000, "{} bytes", text.len());
         }
+    }
+
+    #[test]
+    fn unknown_marks_promise_nothing() {
+        let page = PackageStoragePage { counts: None, ..example("npm:@acme/ui", &[], true) };
+        let text = page.render(&Frame::EXAMPLE);
+        assert!(text.contains(MARKS_UNKNOWN) && text.contains("Retention rules"), "{text}");
+        assert!(!text.contains("Nothing will be deleted"), "{text}");
     }
 
     #[test]

@@ -45,10 +45,9 @@ impl OpenPackage {
         }
 
         let last_day = last_announced_day(app, head.storage.is_computing);
-        let all = match releases(app, &head.id, known).await {
-            // A node that still builds its rows has no plan either, and the page says so already.
-            Err(_) if head.storage.is_computing => return Ok(()),
-            planned => planned?,
+        let Some(all) = releases(app, &head.id, known).await? else {
+            head.storage.is_computing = true;
+            return Ok(());
         };
         for planned in all {
             if let Fate::Goes { day, rule } = planned.fate
@@ -69,13 +68,13 @@ pub(super) fn last_announced_day(app: &App, is_computing: bool) -> Option<u32> {
     (!is_computing).then(|| forecast_ends(app, day_of(app.cluster.time_ms())))
 }
 
+/// `None` while this node still builds its rows, and does not know which releases are marked.
 pub(super) async fn releases(
     app: &Arc<App>,
     id: &PackageId,
     forecast: Option<Arc<Forecast>>,
-) -> Result<Vec<PlannedRelease>, ApiError> {
-    let planned = plan(app, id, forecast).await;
-    planned.map_err(|error| {
+) -> Result<Option<Vec<PlannedRelease>>, ApiError> {
+    plan(app, id, forecast).await.map_err(|error| {
         ApiError::disturbed(
             "cannot find out what the retention rules will remove; try again in a moment",
             error,

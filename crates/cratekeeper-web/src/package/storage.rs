@@ -3,8 +3,7 @@
 use axum::body::Body;
 use axum::response::Response;
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Package, PackageId, Pattern, Visibility};
-use cratekeeper_formats::retention::date;
+use cratekeeper_domain::{Day, Package, PackageId, Pattern, Visibility};
 use cratekeeper_http::api::package::retention::keep;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{PackageStoragePage, RefusedForm, ReleaseList, ReleaseRow, ReleaseStatus};
@@ -40,10 +39,13 @@ pub(super) fn page(
         // Read first, so that the form never knows more than it shows.
         let seen_ms = clean_up::newest_tag_ms(&app.cluster, &id)?;
         let planned = releases(app, &id, known).await?;
+        let knows_marks = planned.is_some();
         let (package, last_day) = (open.package, last_announced_day(app, is_computing));
         let reading = visit.read(move |app, visibility| {
-            let rows =
-                planned.into_iter().map(|it| row(&app.cluster, visibility, &package, it, last_day));
+            let rows = planned
+                .into_iter()
+                .flatten()
+                .map(|it| row(&app.cluster, visibility, &package, it, last_day));
             Ok(rows.collect::<Result<Vec<_>, _>>()?)
         });
         let mut all = reading.await?;
@@ -67,7 +69,7 @@ pub(super) fn page(
             notes: usage.notes,
             rules,
             is_computing,
-            counts,
+            counts: knows_marks.then_some(counts),
             list,
             rows,
             neighbors,
@@ -104,7 +106,7 @@ fn row(
         }
         Fate::Goes { .. } if last_day.is_none() => ReleaseStatus::Unknown,
         Fate::Goes { day, rule } => {
-            ReleaseStatus::Staying(format!("is not due for the rule `{rule}` before {}", date(day)))
+            ReleaseStatus::Staying(format!("is not due for the rule `{rule}` before {}", Day(day)))
         }
         Fate::Stays(reason) => ReleaseStatus::Staying(reason),
         Fate::NeededBy(other) if cluster.can_see_package(visibility, &other.package)? => {
