@@ -89,11 +89,10 @@ impl MirroredSelector {
     pub fn denial(&self, format: Option<Format>, reason: Option<&str>) -> Result<Rule, Rejection> {
         let version = self.conditions.version.as_deref();
         if !version.is_none_or(|exact| is_number(exact, format)) {
-            let sentence = format!(
+            return invalid(format!(
                 "nothing was denied: expected a version such as `1.2.3` in `{}`, and no tag or range. Without `@` and a version, all versions are denied",
                 shown(&self.text)
-            );
-            return invalid(sentence);
+            ));
         }
         Ok(Rule {
             name: self.denial_name(),

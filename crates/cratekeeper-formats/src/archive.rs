@@ -31,6 +31,5 @@ fn unpacks_to_too_much<T>(bytes_max: u64) -> Result<T, Rejection> {
 /// The error for an archive that cannot be read.
 pub(crate) fn corrupt(error: &dyn std::fmt::Display) -> Rejection {
     let error = shown(&error.to_string());
-    let sentence = format!("the archive is corrupt, or not what its name says ({error})");
-    Rejection::invalid(sentence)
+    Rejection::invalid(format!("the archive is corrupt, or not what its name says ({error})"))
 }

@@ -45,6 +45,5 @@ pub fn clean_version(text: &str) -> Result<String, Rejection> {
 }
 
 fn not_json(error: &serde_json::Error) -> Rejection {
-    let sentence = format!("invalid request: {}", shown(&error.to_string()));
-    Rejection::invalid(sentence)
+    Rejection::invalid(format!("invalid request: {}", shown(&error.to_string())))
 }

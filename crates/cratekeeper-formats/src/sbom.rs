@@ -105,15 +105,13 @@ impl Sbom {
 /// The answer to a file of more than [`SBOM_BYTES_MAX`].
 pub fn too_large() -> Rejection {
     let mib = SBOM_BYTES_MAX >> 20;
-    let sentence = format!(
+    Rejection::too_large(format!(
         "the SBOM is too large: maximum {mib} MiB. Leave out its files, as syft does with `--select-catalogers=-file`"
-    );
-    Rejection::too_large(sentence)
+    ))
 }
 
 fn too_many(maximum: usize, things: &str) -> Rejection {
-    let sentence = format!("the list of contents has too many {things}: maximum {maximum}");
-    Rejection::too_large(sentence)
+    Rejection::too_large(format!("the list of contents has too many {things}: maximum {maximum}"))
 }
 
 fn invalid(cause: impl std::fmt::Display) -> Rejection {

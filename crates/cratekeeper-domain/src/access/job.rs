@@ -35,6 +35,5 @@ impl Job {
 }
 
 pub(crate) fn job_has_ended() -> Rejection {
-    let sentence = "the session of this job has ended; start the job again";
-    Rejection::unauthenticated(sentence)
+    Rejection::unauthenticated("the session of this job has ended; start the job again")
 }

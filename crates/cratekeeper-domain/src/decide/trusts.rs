@@ -136,7 +136,8 @@ fn must_control_account(
     let known = trusts_of(login, caller.access);
     let are_own = |known: &[&TrustedJobs]| known.iter().all(|it| it.by.as_ref() == Some(own));
     let problem = if account.is_none() {
-        if of_source.iter().chain(&of_jobs).any(|it| it == login) {
+        let mut named_after_jobs = of_source.iter().chain(&of_jobs);
+        if named_after_jobs.any(|it| it == login) {
             return Ok(());
         }
         "does not exist, and only administrators can create it for these jobs"

@@ -173,9 +173,10 @@ impl Account {
         if !self.disabled {
             return Ok(());
         }
-        let sentence =
-            format!("the account `{}` is disabled; ask an administrator to enable it", self.login);
-        forbidden(sentence)
+        forbidden(format!(
+            "the account `{}` is disabled; ask an administrator to enable it",
+            self.login
+        ))
     }
 
     /// Returns what the token allows if it belongs to this account and is in force at `now_ms`, and the account is not disabled.
@@ -204,8 +205,7 @@ impl Account {
                 Timestamp(end).whole_seconds(),
             )),
             _ if token.is_invitation() => unauthenticated(
-                "this is an invitation, not a token; open its link in a browser to get a token"
-                    .to_owned(),
+                "this is an invitation, not a token; open its link in a browser to get a token",
             ),
             _ if self.is_suspended(token, rules, now_ms) => unauthenticated(format!(
                 "cannot use token {id}: {login} has not signed in for {} days. Sign in at {}/me to reactivate it",
@@ -251,12 +251,11 @@ impl Account {
         if !self.is_away(rules, now_ms) {
             return Ok(());
         }
-        let sentence = format!(
+        unauthenticated(format!(
             "cannot act as {}, who has not signed in for {} days; trust this job to act as an account of its own",
             self.login,
             rules.confirm_ms.unwrap_or_default() / DAY_MS,
-        );
-        unauthenticated(sentence)
+        ))
     }
 
     /// Checks whether the owner of a credential may choose who signs in to this account. That person can then do everything that the role allows,

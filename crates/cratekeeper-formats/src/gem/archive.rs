@@ -105,11 +105,10 @@ fn checksums(text: &str) -> Result<BTreeMap<String, String>, Rejection> {
 }
 
 fn corrupt(reason: impl Display) -> Rejection {
-    let sentence = format!(
+    Rejection::invalid(format!(
         "the file is corrupt or not a gem ({}); build it with `gem build`",
         shown(&reason.to_string())
-    );
-    Rejection::invalid(sentence)
+    ))
 }
 
 #[cfg(test)]

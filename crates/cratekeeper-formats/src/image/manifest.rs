@@ -38,8 +38,7 @@ pub fn parse(content_type: Option<&str>, bytes: &[u8]) -> Result<ParsedManifest,
         return invalid(NO_SCHEMA_1);
     }
     let document = Document::parse(bytes).map_err(|error| {
-        let sentence = format!("invalid manifest: {}", shown(&error.to_string()));
-        Rejection::invalid(sentence)
+        Rejection::invalid(format!("invalid manifest: {}", shown(&error.to_string())))
     })?;
     match document.schema_version {
         Some(2) => {}

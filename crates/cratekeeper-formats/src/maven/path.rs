@@ -165,8 +165,7 @@ fn invalid(path: &str) -> Rejection {
     }
     if path == ARCHETYPES {
         return Rejection::invalid(
-            "cannot store a list of archetypes; name one of yours with `mvn archetype:generate -DarchetypeGroupId=GROUP -DarchetypeArtifactId=NAME -DarchetypeVersion=VERSION`"
-                .to_owned(),
+            "cannot store a list of archetypes; name one of yours with `mvn archetype:generate -DarchetypeGroupId=GROUP -DarchetypeArtifactId=NAME -DarchetypeVersion=VERSION`",
         );
     }
     Rejection::invalid(format!(

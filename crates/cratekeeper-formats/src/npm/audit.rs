@@ -144,9 +144,9 @@ fn unpack(body: &[u8]) -> Result<Cow<'_, [u8]>, Rejection> {
 }
 
 fn too_large<T>(maximum: &str) -> Result<T, Rejection> {
-    let sentence =
-        format!("the audit is too large: maximum {maximum}. Audit fewer projects together");
-    Err(Rejection::too_large(sentence))
+    Err(Rejection::too_large(format!(
+        "the audit is too large: maximum {maximum}. Audit fewer projects together"
+    )))
 }
 
 #[cfg(test)]

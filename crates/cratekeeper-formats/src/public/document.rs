@@ -146,6 +146,5 @@ impl<D> MergeOutcome<D> {
 }
 
 pub(crate) fn invalid(problem: impl Display) -> Rejection {
-    let sentence = format!("invalid document: {}", shown(&problem.to_string()));
-    Rejection::invalid(sentence)
+    Rejection::invalid(format!("invalid document: {}", shown(&problem.to_string())))
 }

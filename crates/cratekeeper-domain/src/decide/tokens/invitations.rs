@@ -72,8 +72,7 @@ fn revoked(token: &Token) -> AccountEvent {
 fn must_be_open(invitation: &Token, now_ms: u64) -> Result<(), Rejection> {
     match invitation.expires_at_ms {
         _ if invitation.revoked => unauthenticated(
-            "this invitation was already used, or replaced by a newer one; ask an administrator for another one"
-                .to_owned(),
+            "this invitation was already used, or replaced by a newer one; ask an administrator for another one",
         ),
         Some(end) if end <= now_ms => unauthenticated(format!(
             "this invitation expired at {}; ask an administrator for another one",

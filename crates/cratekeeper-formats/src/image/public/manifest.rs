@@ -71,8 +71,9 @@ impl Manifest {
     pub fn read(text: &[u8]) -> Result<Manifest, Rejection> {
         let sizes: Sizes = serde_json::from_slice(text).map_err(invalid)?;
         if sizes.schema_version == Some(1) {
-            let sentence = "it has Docker's schema 1, which is not supported. Use a newer tag";
-            return Err(Rejection::invalid(sentence));
+            return Err(Rejection::invalid(
+                "it has Docker's schema 1, which is not supported. Use a newer tag",
+            ));
         }
         let implied = match sizes.manifests {
             Some(_) => ManifestType::OciIndex,
