@@ -126,15 +126,17 @@ impl FullQuota {
     }
 }
 
-/// On the leader, records each team that reaches or leaves a level of its quota. Runs until it is aborted.
-pub fn keep_warning(app: Arc<App>) -> BoxFuture<'static, ()> {
-    app.cluster.run_as_leader(QuotaWatch { app: Arc::clone(&app), seen_writes: None })
-}
-
-struct QuotaWatch {
+/// On the leader, records each team that reaches or leaves a level of its quota.
+pub struct QuotaWatch {
     app: Arc<App>,
     /// The number of writes to packages at which all recorded levels were right.
     seen_writes: Option<u64>,
+}
+
+impl QuotaWatch {
+    pub fn new(app: Arc<App>) -> QuotaWatch {
+        QuotaWatch { app, seen_writes: None }
+    }
 }
 
 impl LeaderTask for QuotaWatch {
