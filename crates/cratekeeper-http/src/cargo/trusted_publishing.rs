@@ -7,8 +7,7 @@ use axum::Json;
 use axum::extract::{FromRequestParts, Request, State};
 use axum::response::Response;
 use cratekeeper_api::{ExchangedToken, IdentityToken};
-use cratekeeper_base::random_bytes;
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::{now_ms, random_bytes};
 use cratekeeper_domain::{
     Credential, Feature, Rejection, SessionCommand, SessionId, Timestamp, TokenText,
 };

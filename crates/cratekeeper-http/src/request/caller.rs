@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use axum::extract::FromRequestParts;
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_cluster::{CommandOutcome, DryRunEvents, Request};
 use cratekeeper_domain::{
     Access, Account, Actor, Command, Credential, Grant, Job, PackageId, Rejection, RequestId,

@@ -2,8 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
-use cratekeeper_base::SizedCache;
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::{SizedCache, now_ms};
 use cratekeeper_cluster::{PresentedCredential, ReadError};
 use cratekeeper_domain::{
     Access, Account, CanonicalName, Credential, Feature, Grant, Rejection, Scope, TokenHash,

@@ -1,6 +1,6 @@
 //! Whether the cluster works, and what to do if it does not. The page **Cluster**, the API and `cratekeeper cluster status` say the same.
 
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_cluster::{ClusterStatus, DiskCondition, MemberRole, MemberStatus, ReadError};
 use cratekeeper_domain::Timestamp;
 use cratekeeper_domain::limits::DAY_MS;

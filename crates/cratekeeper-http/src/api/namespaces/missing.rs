@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use cratekeeper_api::{MissingNamespace, MissingNamespaces};
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_domain::{Access, Format, Namespace, PackageId, Policy};
 use cratekeeper_services::app::App;
 

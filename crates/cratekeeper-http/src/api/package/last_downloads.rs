@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{LastDownloads, MissingNode};
-use cratekeeper_base::timestamp::now_ms;
+use cratekeeper_base::now_ms;
 use cratekeeper_cluster::QuestionError;
 use cratekeeper_domain::Timestamp;
 use cratekeeper_services::app::App;
