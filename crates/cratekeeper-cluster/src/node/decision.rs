@@ -101,10 +101,10 @@ impl Node {
         input.view.known_crates = self.known_crates(request)?;
         match &request.command {
             Command::Image(command) => {
-                input.view.image = self.image_view(command, &request.actor)?
+                input.view.image = self.image_view(command, &request.actor)?;
             }
             Command::Package(command) => {
-                self.add_package(&command.package, &command.needs(), &mut input.view)?
+                self.add_package(&command.package, &command.needs(), &mut input.view)?;
             }
             Command::Release(command) => self.add_releases(command, input)?,
             Command::Sbom(command) => self.add_sboms(command, &mut input.view)?,

@@ -44,8 +44,10 @@ impl IndexFiles {
 
     /// Call this after the write that changed these crates, and before the change is reported to anyone.
     pub(crate) fn forget(&self, crates: &[&CanonicalName]) {
+        // With one lock, crates that were published together leave the cache together.
+        let mut cached = self.0.lock();
         for name in crates {
-            self.0.remove(name.as_str());
+            cached.remove(name.as_str());
         }
     }
 
