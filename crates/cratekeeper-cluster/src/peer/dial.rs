@@ -219,10 +219,10 @@ fn secure_connector(
     let plain = tcp_connector();
     let (address, tls, refusals) = (address.to_owned(), tls.clone(), refusals.clone());
     tower::service_fn(move |uri: Uri| {
-        let plain = plain.clone();
+        let connecting = plain.clone().oneshot(uri).boxed();
         let (address, tls, refusals) = (address.clone(), tls.clone(), refusals.clone());
         async move {
-            let stream = plain.oneshot(uri).await?.into_inner();
+            let stream = connecting.await?.into_inner();
             let secured = secure(stream, &address, &tls).await;
             let stream = secured.map_err(|Fault { why, broken_off }| {
                 // A name can still resolve to an address that now belongs to another program.

@@ -59,6 +59,12 @@ impl From<Status> for SendFailure {
     }
 }
 
+impl From<tokio::task::JoinError> for SendFailure {
+    fn from(error: tokio::task::JoinError) -> SendFailure {
+        io::Error::from(error).into()
+    }
+}
+
 impl From<io::Error> for SendFailure {
     fn from(error: io::Error) -> SendFailure {
         SendFailure::later(format!("cannot read the snapshot: {error}"))
