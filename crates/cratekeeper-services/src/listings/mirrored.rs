@@ -1,6 +1,6 @@
 //! What the policy says about all versions of a mirrored crate or a public package, as far as lists show it.
 
-use std::hash::DefaultHasher;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Weak};
 
 use cratekeeper_cluster::{Cluster, ReadError};

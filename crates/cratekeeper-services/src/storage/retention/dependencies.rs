@@ -101,8 +101,9 @@ impl Protection {
 
     /// Protects what the events since the pass need. After an error, the run must end.
     pub(super) async fn catch_up(&mut self, app: &App) -> anyhow::Result<()> {
-        let (newest, mut new) = (*app.cluster.sequence().borrow(), NewVersions::new());
-        for read in app.cluster.events_in(self.sequence, newest) {
+        let mut new = NewVersions::new();
+        // An inventory can include events that the node has written, but not announced yet.
+        for read in app.cluster.events_in(self.sequence, u64::MAX) {
             let recorded = read?;
             self.sequence = recorded.sequence;
             if let StreamId::Package(id) = recorded.stream
