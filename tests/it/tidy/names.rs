@@ -11,7 +11,7 @@ const IRREGULAR_PARTICIPLES: &str = "Begun Broken Brought Built Chosen Done Foun
     Lost Made Met Proven Read Rebuilt Seen Sent Shown Spent Taken Unknown Unread Unseen Unsent Unwritten Withdrawn Written";
 
 /// Nouns that only look like participles.
-const NOUNS: &str = "Binding Encoding Feed Finding Heading Holding Listing Mapping Need Numbering Ordering Seed Setting Spelling Timing \
+const NOUNS: &str = "Binding Encoding Feed Finding Heading Holding Listing Mapping Need Numbering Ordering Reading Seed Setting Spelling Timing \
     Warning";
 
 #[test]
