@@ -79,7 +79,7 @@ impl DownloadsChart {
             }
             ul.legend {
                 @for (place, layer) in self.layers.iter().enumerate() {
-                    li class=(layer.class(place)) { (layer.name) " " small { (grouped(layer.days.iter().sum())) } }
+                    li class=(layer.class(place)) { (layer.name) " " small { (grouped(layer.days.iter().sum::<u64>())) } }
                 }
             }
         }
