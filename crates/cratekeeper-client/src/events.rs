@@ -137,7 +137,7 @@ async fn follow_from(api: &Api, style: Style, mut after: u64) -> anyhow::Result<
 async fn follow_once(api: &Api, style: Style, after: &mut u64) -> anyhow::Result<()> {
     let mut stream = api
         .get(&["events"])
-        .query("after", after)
+        .query("after", *after)
         .header("accept", "text/event-stream")
         .timeout(NO_TIMEOUT)
         .send()

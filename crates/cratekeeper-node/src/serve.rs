@@ -41,7 +41,7 @@ use cratekeeper_services::listen::{ListenSettings, Listener, OpenConnections};
 use cratekeeper_services::listings::Listings;
 use cratekeeper_services::refusals::Refusals;
 use cratekeeper_services::storage::StorageState;
-use cratekeeper_services::storage::quotas::keep_warning;
+use cratekeeper_services::storage::quotas::QuotaWatch;
 use cratekeeper_services::tasks::{Task, keep_running};
 use cratekeeper_services::webhooks::keep_delivering;
 use cratekeeper_store::{DiskCache, Store};
@@ -379,7 +379,7 @@ fn start_leader_tasks(app: &Arc<App>, settings: &Settings) -> Vec<Task> {
         keep_running("sweep", app, sweep::keep_sweeping),
         on_leader("public_files", app, sweep::public_files::PublicCleaning),
         on_leader("retention", app, sweep::retention::DailyRetention::new),
-        keep_running("quotas", app, keep_warning),
+        on_leader("quotas", app, QuotaWatch::new),
         on_leader("advisory_watch", app, advisory_watch::AdvisoryWatch),
         keep_running(
             "advisories",

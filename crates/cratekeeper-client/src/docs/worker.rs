@@ -7,7 +7,6 @@ mod queue;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::Context;
 use cratekeeper_api::{Crate, ListedVersion, SearchResults};
 use cratekeeper_base::now_ms;
 use cratekeeper_domain::limits::DAY_MS;

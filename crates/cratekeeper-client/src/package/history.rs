@@ -71,7 +71,7 @@ fn row(answer: &Value) -> [String; 5] {
     });
     let by = event.event.actor.login;
 
-    [event.event.time, what.to_owned(), about, or_dash(by), or_dash(job)]
+    [event.event.time.to_string(), what.to_owned(), about, or_dash(by), or_dash(job)]
 }
 
 /// Returns what has happened, and to what.

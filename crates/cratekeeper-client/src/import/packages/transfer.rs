@@ -74,7 +74,7 @@ impl<'a> Transfer<'a> {
         refusal(async || {
             let body = body(head.clone(), self.paths());
             api.put(&["package", "version"])
-                .query("id", &self.id)
+                .query("id", self.id)
                 .query("version", &self.version.version)
                 .upload(body)
                 .timeout(LARGE_UPLOAD_TIMEOUT)

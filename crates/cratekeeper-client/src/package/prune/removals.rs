@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::last_uses::LastUses;
 use super::plan::Plan;
 use super::rule::Rule;
-use crate::client::{Api, ApiRejection, Retry, TryAgain, is_rejected, parse, status};
+use crate::client::{Api, ApiRejection, Retry, TryAgain, is_rejected, parse};
 use crate::package::read;
 use crate::package::removal::Image;
 use crate::print::note;
