@@ -51,7 +51,7 @@ impl Nodes {
 
 #[derive(Clone, Default)]
 pub(super) struct KnownRecords {
-    pub(super) days: BTreeMap<Date, Day>,
+    pub(super) days: BTreeMap<Date, KnownDay>,
     /// When this node last wrote the record of the day and knew all others.
     pub(super) shared_at: Option<OffsetDateTime>,
     /// As of then.
@@ -63,7 +63,7 @@ pub(super) struct KnownRecords {
 }
 
 #[derive(Clone)]
-pub(super) struct Day {
+pub(super) struct KnownDay {
     /// `None` if it does not exist.
     record: Option<Record>,
     /// No node will change it any more.
@@ -90,7 +90,7 @@ impl Record {
 
 impl KnownRecords {
     pub(super) fn add(&mut self, day: Date, record: Option<Record>, is_final: bool) {
-        self.days.insert(day, Day { record, is_final });
+        self.days.insert(day, KnownDay { record, is_final });
         while self.days.len() > DAYS {
             self.days.pop_first();
         }
