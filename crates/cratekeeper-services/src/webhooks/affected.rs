@@ -1,5 +1,6 @@
 //! The projects and releases that have refused versions, as far as a receiver may learn them. A message never waits long for this.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -130,7 +131,7 @@ impl Found {
         recall.projects.truncate(LISTED_MAX);
         let releases_total = recall.releases.len() as u64 + recall.more_releases;
         // The newest ones most likely still run.
-        recall.releases.sort_by(|one, other| other.published_at.cmp(&one.published_at));
+        recall.releases.sort_by_key(|release| Reverse(release.published_at));
         let releases = recall.releases.into_iter().filter_map(|it| {
             let package = PackageId::parse(&it.id).ok()?;
             Some(Release {
