@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 use serde_json::Value;
+use serde_json::value::RawValue;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
@@ -72,7 +73,7 @@ impl ChangedReport {
 
 /// Lists can be `null` in real reports.
 #[derive(Deserialize)]
-struct Json {
+struct Json<'file> {
     id: String,
     modified: String,
     withdrawn: Option<String>,
@@ -84,8 +85,8 @@ struct Json {
     #[serde(default)]
     severity: Value,
     summary: Option<String>,
-    #[serde(default)]
-    details: Value,
+    #[serde(borrow)]
+    details: Option<&'file RawValue>,
     affected: Option<Vec<Affected>>,
     database_specific: Option<Specific>,
 }
@@ -124,7 +125,7 @@ struct Specific {
 
 impl Report {
     pub(super) fn parse(ecosystem: Ecosystem, file: &[u8]) -> Result<Report, Rejection> {
-        let json: Json = match serde_json::from_slice(file) {
+        let json: Json<'_> = match serde_json::from_slice(file) {
             Ok(json) => json,
             Err(error) => return invalid(format!("invalid JSON: {}", shown(&error.to_string()))),
         };
@@ -142,7 +143,7 @@ impl Report {
     }
 }
 
-impl Json {
+impl Json<'_> {
     /// A report without versions is invalid. Otherwise, an incomplete one would count as withdrawn.
     fn by_package(
         &self,
@@ -150,6 +151,7 @@ impl Json {
     ) -> Result<BTreeMap<String, PublicAdvisory>, Rejection> {
         let all = self.affected.as_deref().unwrap_or_default();
         let ecosystem = general.ecosystem;
+        let details = self.unmarked_details().unwrap_or_default();
 
         let mut by_package: BTreeMap<String, PublicAdvisory> = BTreeMap::new();
         for is_pro in [false, true] {
@@ -163,7 +165,7 @@ impl Json {
                 }
                 let entry = by_package.entry(name);
                 let advisory = entry.or_insert_with(|| self.specialize(general, affected));
-                match self.hijacked_release(ecosystem, affected) {
+                match self.hijacked_release(ecosystem, affected, &details) {
                     Some(version) => advisory.ranges.push(AffectedRange::only(version)),
                     None => advisory.ranges.extend(affected.ranges(ecosystem)?),
                 }
@@ -178,10 +180,19 @@ impl Json {
         if by_package.is_empty() && !all.iter().any(is_other) {
             return invalid("it names no version of a package");
         }
-        for advisory in by_package.values_mut().filter(|it| self.describes_malware(it)) {
+        for advisory in by_package.values_mut().filter(|it| self.describes_malware(it, &details)) {
             advisory.set_kind(AdvisoryKind::Malicious);
         }
         Ok(by_package)
+    }
+
+    fn is_unmarked(&self) -> bool {
+        UNMARKED_PREFIXES.iter().any(|prefix| self.id.starts_with(prefix))
+    }
+
+    /// Parses the long description, but only for the databases that report malware in it.
+    fn unmarked_details(&self) -> Option<String> {
+        serde_json::from_str(self.details.filter(|_| self.is_unmarked())?.get()).ok()
     }
 
     /// Returns the malicious version, if the report lists no other. Longer lists can be computed from the open range.
@@ -189,19 +200,20 @@ impl Json {
         &self,
         ecosystem: Ecosystem,
         affected: &Affected,
+        details: &str,
     ) -> Option<AdvisoryVersion> {
-        let is_hijack = self.id.starts_with("PYSEC-") && self.details.as_str()?.contains(HIJACK);
+        let is_hijack = self.id.starts_with("PYSEC-") && details.contains(HIJACK);
         let listed = affected.versions.as_ref().filter(|all| is_hijack && all.len() == 1)?;
         AdvisoryVersion::parse(ecosystem, listed.first()?)
     }
 
     /// Single words are not enough: many ordinary flaws let an attacker run "malicious code".
-    fn describes_malware(&self, advisory: &PublicAdvisory) -> bool {
-        let (summary, details) = (&advisory.summary, self.details.as_str().unwrap_or_default());
+    fn describes_malware(&self, advisory: &PublicAdvisory, details: &str) -> bool {
+        let summary = &advisory.summary;
         // PyPA often leaves the range of a hijacked project open, although its later versions are harmless.
         let is_bounded = advisory.ranges.iter().all(|it| it.end != End::Open);
         let infections = ["execution backdoor", "contained obfuscated, malicious code", HIJACK];
-        UNMARKED_PREFIXES.iter().any(|prefix| self.id.starts_with(prefix))
+        self.is_unmarked()
             && (summary.starts_with("Malicious code in ")
                 || (summary.contains("removed from crates.io") && summary.contains("malicious"))
                 || details.starts_with("Malicious package.")

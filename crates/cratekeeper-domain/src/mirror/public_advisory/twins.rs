@@ -38,6 +38,7 @@ fn join_if(
     });
 
     let mut joined: Vec<PublicAdvisory> = Vec::new();
+    let mut originals: BTreeMap<String, usize> = BTreeMap::new();
     let mut places: BTreeMap<(bool, String), usize> = BTreeMap::new();
     for twin in advisories {
         // Malware stays apart from vulnerabilities, so that accepting one never accepts more than its report says.
@@ -46,11 +47,14 @@ fn join_if(
         let candidates = sharing.filter(|place| may_join(&joined[*place], &twin));
         // Versions that only the twin names must not get the lower of two ratings.
         let shared = candidates.min_by_key(|place| Reverse(joined[*place].rating()));
-        let original = joined.iter().position(|it| it.id == twin.id);
+        let original = originals.get(&twin.id).copied();
         let place = original.or(shared).unwrap_or(joined.len());
         match joined.get_mut(place) {
             Some(first) => merge(first, &twin),
-            None => joined.push(twin),
+            None => {
+                originals.insert(twin.id.clone(), place);
+                joined.push(twin);
+            }
         }
         for (_, id) in keys {
             places.entry((joined[place].is_malware(), id)).or_insert(place);
