@@ -55,4 +55,3 @@ impl SbomCommand {
         self.releases.iter().map(String::as_str).take(RELEASES_PER_COMMAND_MAX)
     }
 }
-
