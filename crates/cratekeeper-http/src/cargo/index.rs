@@ -11,7 +11,7 @@ use std::sync::{Arc, LazyLock};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use cratekeeper_api::IndexConfig;
 use cratekeeper_cluster::IndexFile;

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use cratekeeper_domain::{Rejection, RejectionKind, TokenText};
+use cratekeeper_domain::{Rejection, TokenText};
 
 /// Maximum length of the name of a variable that an error repeats.
 const VARIABLE_CHARS_MAX: usize = 100;
@@ -75,6 +75,8 @@ fn password_in(credentials: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use cratekeeper_domain::RejectionKind;
+
     use super::*;
 
     #[test]

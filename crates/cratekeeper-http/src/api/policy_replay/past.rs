@@ -11,7 +11,7 @@ use cratekeeper_domain::{
     AttackOutcome, Day, Policy, Rejection, Replay, ReplayedAttack, ReplayedVersion, Timestamp,
     shown,
 };
-use cratekeeper_downloads::{FirstDays, RECORDED_DAYS, milliseconds};
+use cratekeeper_downloads::{FirstDays, RECORDED_DAYS};
 use cratekeeper_services::app::App;
 use tokio::runtime::Handle;
 
@@ -168,7 +168,7 @@ fn downloads<'a>(
     version: &ReplayedVersion,
 ) -> impl Iterator<Item = (&'a str, u64)> + use<'a> {
     let found = days.of(&version.package, &version.version);
-    found.map(|(project, day)| (project, milliseconds(day.midnight().assume_utc())))
+    found.map(|(project, day)| (project, Day::from(day).start().ms()))
 }
 
 fn attack_to_api(attack: &ReplayedAttack, rule: usize, days: &FirstDays) -> PastAttack {

@@ -51,4 +51,3 @@ pub(crate) fn refuse_git(url: &str) -> impl IntoResponse + use<> {
 fn git_packet(text: &str) -> String {
     format!("{:04x}{text}", text.len() + 4)
 }
-
