@@ -53,8 +53,8 @@ impl Stops {
             |node: &u64| nodes.all.contains(node) || nodes.all.iter().all(|it| it < node);
         self.nodes.retain(|node, _| *node != nodes.own && is_member(node));
 
-        // If this node ran during the pause, the store is an older copy, and these days are lost.
-        self.pauses.retain(|pause| pause.end != OPEN || shared_on < Some(pause.start));
+        // If this node ran during a pause, the store is an older copy, and these days are lost. A new node may have ended that pause already.
+        self.pauses.retain(|pause| shared_on.is_none_or(|day| !pause.contains(&day)));
         for pause in &mut self.pauses {
             // A pause contains today if a clock that was ahead has ended it.
             if pause.end == OPEN || pause.contains(&today) {
@@ -181,7 +181,20 @@ impl Downloads {
 
 #[cfg(test)]
 mod tests {
-    use super::Stops;
+    use super::{Nodes, OPEN, Stops};
+
+    #[test]
+    fn a_pause_in_which_a_node_ran_is_dropped_even_after_its_end() {
+        let nodes = Nodes::default();
+        let mut stops = Stops { pauses: vec![2..4, 10..OPEN], ..Stops::default() };
+        for shared_on in [None, Some(9), Some(20)] {
+            stops.add_running(&nodes, shared_on, 20);
+            assert_eq!(stops.pauses, [2..4, 10..20]);
+        }
+
+        stops.add_running(&nodes, Some(19), 20);
+        assert_eq!(stops.render(), "paused 2 4\n");
+    }
 
     #[test]
     fn a_pause_that_ends_before_its_start_is_corrupt() {
