@@ -44,10 +44,22 @@ fn fields_of(content: &Value) -> Vec<(String, String)> {
                     .iter()
                     .map(|(inner, value)| (format!("{name}: {inner}"), in_words(inner, value))),
             ),
-            None => fields.push((name.clone(), in_words(name, value))),
+            None => {
+                let words = unlimited(name, value).map(str::to_owned);
+                fields.push((name.clone(), words.unwrap_or_else(|| in_words(name, value))));
+            }
         }
     }
     fields
+}
+
+/// An empty limit of a credential gives the most rights, so its row must not be left out.
+fn unlimited(name: &str, value: &Value) -> Option<&'static str> {
+    match (name, value) {
+        ("expires_at", Value::Null) => Some("never"),
+        ("crates", Value::Array(patterns)) if patterns.is_empty() => Some("all"),
+        _ => None,
+    }
 }
 
 fn in_words(name: &str, value: &Value) -> String {
@@ -113,6 +125,12 @@ mod tests {
                 &format!("Files: size = {}", format_size(2048))
             ]
         );
+    }
+
+    #[test]
+    fn a_token_without_limits_is_shown_as_such() {
+        let token = json!({"crates": [], "expires_at": null});
+        assert_eq!(rows(&token), ["Crates = all", "Expires at = never"]);
     }
 
     #[test]
