@@ -82,5 +82,3 @@ pub(super) fn commas<'a>(values: impl IntoIterator<Item = &'a String>) -> String
     let values: Vec<&str> = values.into_iter().map(String::as_str).collect();
     or_dash(Some(values.join(",")).filter(|text| !text.is_empty()))
 }
-
-

@@ -130,7 +130,7 @@ impl Options {
             let valid = url_or_host(text, index.scheme()).filter(is_host);
             let url = valid.ok_or_else(|| {
                 let host = self.audience.advice().host;
-let problem = format!(
+                let problem = format!(
                     "invalid {host} {text:?}: expected a host like \"crates.example.com\", \"crates.example.com:8443\" or \"https://crates.example.com\""
                 );
                 InvalidOption::new("hosts", problem)

@@ -7,8 +7,7 @@ use anyhow::{Context, bail};
 use cratekeeper_api::{
     NamedRelease, Recall, RecalledRelease, Withdrawal, WithdrawalAction, WithdrawalReport,
 };
-use cratekeeper_base::now_ms;
-use cratekeeper_base::random_bytes;
+use cratekeeper_base::{now_ms, random_bytes};
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Timestamp, WithdrawalId, shown};
 use serde_json::{Value, json};
@@ -20,7 +19,7 @@ use super::words::{note, release_name, say};
 use super::{RecallArguments, commands};
 use crate::Output;
 use crate::client::{Api, Retry};
-use crate::print::{self};
+use crate::print;
 
 /// Number of releases in one request. While a node is down, each change can take half a second, and proxies do not wait long.
 const BATCH: usize = 25;

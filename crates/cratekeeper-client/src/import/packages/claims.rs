@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Format, Namespace, PackageId};
 
-use crate::print::{self};
+use crate::print;
 
 /// A prefix is proposed if so many names have it.
 const PREFIX_NAMES_MIN: usize = 5;

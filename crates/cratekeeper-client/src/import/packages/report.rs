@@ -17,7 +17,7 @@ use super::selection::SelectionOutcome;
 use crate::Output;
 use crate::import::owners::Owners;
 use crate::import::print_some;
-use crate::print::{self};
+use crate::print;
 
 pub(super) struct Report {
     mode: Mode,

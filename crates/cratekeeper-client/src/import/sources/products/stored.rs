@@ -156,5 +156,3 @@ impl RepositoryFile {
         row.used_on = self.used_ms.map(|ms| Timestamp(ms).day());
     }
 }
-
-
