@@ -358,15 +358,17 @@ impl Client {
 
     /// Creates a publisher with a token for everything.
     pub async fn publisher_of_everything(&self, login: &str) -> Client {
+        self.publisher(login).await;
         let mut all = vec!["*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*"];
         // Some tests run an older release.
         let level = self.cluster().await["feature_level"].as_u64();
         if level >= Some(Feature::PLAIN_FILES.level.into()) {
             all.push("file:*");
         }
-        self.publisher_of(login, &all).await
+        self.token_for(login, &all).await
     }
 
+    /// Lets only owners and administrators read the packages that this pattern matches.
     pub async fn hide(&self, pattern: &str) {
         let readers = Bytes::from(json!({"readers": []}).to_string());
         let path = format!("/api/v1/limits/{pattern}");

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use reqwest::Method;
 use serde_json::Value;
 
-use crate::client::{Client, NO_TOKEN};
+use crate::client::{Answer, Client, NO_TOKEN};
 use crate::cluster::{Cluster, Setup};
 use crate::effort::amount;
 use crate::history::{Promises, Recorder, Traffic, TrafficSpec, assert_sound, collect};
@@ -104,11 +104,7 @@ impl Ground {
     }
 
     /// Returns a 200 or 304 response, or `None` if the node cannot answer now.
-    async fn marker_at(
-        &self,
-        client: &Client,
-        etag: Option<&str>,
-    ) -> Option<cratekeeper_tests::Answer> {
+    async fn marker_at(&self, client: &Client, etag: Option<&str>) -> Option<Answer> {
         let headers: Vec<(&str, &str)> = etag.iter().map(|etag| ("if-none-match", *etag)).collect();
         let path = "/index/ma/rk/marker";
         let answer = client.try_send(Method::GET, path, None, &headers).await;

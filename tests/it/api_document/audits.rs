@@ -1,6 +1,7 @@
 //! The operations that audit releases and files, and those about dismissals.
 
-use cratekeeper_base::timestamp::{now_ms, rfc3339};
+use cratekeeper_base::now_ms;
+use cratekeeper_domain::Timestamp;
 use cratekeeper_tests::cyclonedx;
 use serde_json::json;
 
@@ -22,7 +23,7 @@ pub(super) async fn audits(calls: &mut Calls) {
 
     let path = "/api/v1/audit/dismissals";
     for (until_ms, status) in [(now_ms() + 86_400_000, 200), (0, 400)] {
-        let until = rfc3339(until_ms);
+        let until = Timestamp(until_ms).to_string();
         let body = json!({"advisory": "unchecked", "packages": "image:*", "reason": "legacy", "until": until});
         calls.call("dismiss_advisory", path, status, Some(body)).await;
     }

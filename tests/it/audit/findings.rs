@@ -1,6 +1,7 @@
 //! Which findings an audit shows, folds or dismisses, and to whom.
 
-use cratekeeper_base::timestamp::{now_ms, rfc3339};
+use cratekeeper_base::now_ms;
+use cratekeeper_domain::Timestamp;
 use cratekeeper_tests::{Client, NpmPackage, OsvDatabase, OsvReport, Setup, cyclonedx, wait_for};
 use serde_json::{Value, json};
 
@@ -162,7 +163,7 @@ async fn dismissals_need_ownership(registry: &Registry) {
     let package = NpmPackage::new("@acme/shop", "1.0.0");
     alice.publish(&package).await.expect_ok("the package");
     let dismiss = async |client: &Client, advisory: &str, packages: &str| {
-        let until = rfc3339(now_ms() + 86_400_000);
+        let until = Timestamp(now_ms() + 86_400_000).to_string();
         let body = json!({"advisory": advisory, "packages": packages, "reason": "not reachable", "until": until});
         client.post(DISMISSALS, &body).await.status
     };

@@ -46,8 +46,7 @@ async fn commands_about_owners_and_readers_accept_images() {
     assert!(owners.contains("bob"), "{owners}");
     let refused = cluster.cli("trust require").arg(ID).fails().await;
     assert!(refused.contains("no pipeline can publish"), "{refused}");
-    let refused = cluster.cli("owner list image:none").fails();
-    let refused = refused.await;
+    let refused = cluster.cli("owner list image:none").fails().await;
     assert!(refused.contains("there is no image `none`"), "{refused}");
 
     let limit = ["limit", "image:platform/*", "--to", "bob"];

@@ -84,7 +84,7 @@ async fn restore(cluster: &mut Cluster) {
     std::fs::remove_dir_all(packages).expect("the backup has packages");
     interrupted().await;
     node.wipe();
-    let store = cluster.store();
+    let store = cluster.scratch.path().join("tarballs");
     std::fs::remove_dir_all(store).expect("the test's directory is writable");
     let restore = ["restore", "--from", &backup, "--config", &config];
     for point in [&[COPIED][..], RESTORING].concat() {

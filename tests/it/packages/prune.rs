@@ -266,9 +266,7 @@ async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_trusts_only_the_days_after_an_upgrade() {
     let setup = Setup::nodes(1).set("cluster.feature_level_max", 12);
-    let Some(mut registry) = Registry::start_with(setup, None).await else {
-        return;
-    };
+    let mut registry = Registry::start_with(setup, None).await;
     let (admin, kit) = (registry.cluster.admin(), sample_id("maven", "kit"));
     admin.must_publish(&kit, "1-SNAPSHOT").await;
     registry.assert_fails("maven:* --keep 0", NEEDS_LEVEL).await;

@@ -101,7 +101,7 @@ async fn prefetch_repairs_lost_files_that_builds_get_from_the_cache() {
     let before = requests();
     download().await;
     assert_eq!(requests(), before);
-    cluster.cli("upstream prefetch").arg(&lock.to_string_lossy()).ok().await;
+    cluster.cli("upstream prefetch").arg(&lock).ok().await;
     let are_back = async || {
         let now = stored().await;
         objects.iter().all(|object| now.contains(object))

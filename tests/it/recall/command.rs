@@ -56,7 +56,7 @@ async fn each_output_ends_with_a_command_that_works() {
     let cluster = &company.cluster;
     let list = cluster.scratch.path().join("it's $HOME.txt");
     fs::write(&list, DEBUG).expect("a list");
-    let answer = cluster.cli("recall --file").arg(&list.to_string_lossy()).ok().await;
+    let answer = cluster.cli("recall --file").arg(&list).ok().await;
     assert_has(
         &answer,
         &[

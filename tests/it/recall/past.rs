@@ -235,10 +235,7 @@ fn projects(rule: &Value) -> BTreeSet<String> {
 async fn a_replay_equals_what_the_rule_would_have_done() {
     let mut random = fastrand::Rng::with_seed(seed("replay"));
     let plan = plan(&mut random);
-    let starting = tokio::join!(World::start(3, false), World::start(1, true));
-    let (Some(real), Some(strict)) = starting else {
-        return;
-    };
+    let (real, strict) = tokio::join!(World::start(3, false), World::start(1, true));
     let mut experience = Experience::default();
     for day in 0..=LAST_DAY {
         tokio::join!(real.begin(day, &plan), strict.begin(day, &plan));

@@ -103,11 +103,12 @@ async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
         let text = page.expect_ok("the problems").text();
         text.contains("cratekeeper namespace require")
     };
-    let claims = cluster.faulty_cli("namespace require --dry-run").run().await.stdout;
+    let output = cluster.faulty_cli("namespace require --dry-run").run().await;
+    let claims = output.stdout;
     let namespaces: Vec<&str> = claims.split('\'').skip(1).step_by(2).collect();
     let expected = "gem:acme_* go:example.com/acme maven:com.acme npm:@acme npm:@shop pypi:acme-*";
     assert_eq!(namespaces.join(" "), expected, "{claims}");
-    let notes = String::from_utf8_lossy(&output.stderr);
+    let notes = output.stderr;
     assert!(notes.contains("pypi:acme-new") && notes.contains("npm:@shop/ui"), "{notes}");
     // Packages that existed have allowed these.
     assert!(!notes.contains("@acme/new") && !notes.contains("kit/tools"), "{notes}");
