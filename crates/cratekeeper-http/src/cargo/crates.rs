@@ -146,8 +146,8 @@ fn read_krate(app: &App, visibility: &Visibility, name: &str) -> Result<api::Cra
         description: krate.description.clone().filter(|_| max_version.is_some()),
         max_version,
         owners: summary.owners.iter().map(ToString::to_string).collect(),
-        created_at: krate.created_at.clone(),
-        updated_at: krate.updated_at.clone(),
+        created_at: krate.created_at,
+        updated_at: krate.updated_at,
         versions: versions
             .map(|(id, version)| list_version(app, &summary.name, id, version, &downloads))
             .collect(),

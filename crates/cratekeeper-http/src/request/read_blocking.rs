@@ -10,9 +10,9 @@ use crate::error::ApiError;
 use crate::limits::SEARCHES_MAX;
 
 /// The pool that handlers and pages share for such work.
-pub static SEARCHES: BlockingPool = BlockingPool::new(SEARCHES_MAX);
+static SEARCHES: BlockingPool = BlockingPool::new(SEARCHES_MAX);
 
-/// Calls [`App::read`] with [`SEARCHES`]. The fixed error type lets `work` use `?` without an annotation.
+/// Calls [`App::read`] with that pool. The fixed error type lets `work` use `?` without an annotation.
 pub fn read_blocking<T: Send + 'static>(
     app: &Arc<App>,
     work: impl FnOnce(&App) -> Result<T, ApiError> + Send + 'static,

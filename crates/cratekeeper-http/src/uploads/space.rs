@@ -124,8 +124,7 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
-    use crate::error::ErrorKind;
-    use crate::error::{ErrorBody, render, with_detail};
+    use crate::error::{ErrorBody, ErrorKind, render, with_detail};
 
     fn login(name: &str) -> Login {
         Login::parse(name).expect("valid")
