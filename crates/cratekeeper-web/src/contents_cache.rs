@@ -25,27 +25,27 @@ use tokio::time::{Instant, timeout};
 use tracing::Instrument;
 
 /// What the overview of a version shows from inside of its files.
-pub struct Contents {
+pub(crate) struct Contents {
     pub(crate) readme: Readme,
     /// What its changelog says about the version.
-    pub news: Option<News>,
+    pub(crate) news: Option<News>,
     /// False if other crates cannot depend on the package.
     pub(crate) has_library: bool,
     /// Names of the programs that `cargo install` builds.
     pub(crate) programs: Vec<String>,
-    pub description: Option<String>,
+    pub(crate) description: Option<String>,
     /// License and links.
-    pub about: About,
+    pub(crate) about: About,
     /// Only for a manifest of an image.
-    pub image: Option<Arc<ImageContents>>,
+    pub(crate) image: Option<Arc<ImageContents>>,
 }
 
 /// The tarball of a version.
-pub struct Tarball {
-    pub name: CrateName,
-    pub checksum: Checksum,
+pub(crate) struct Tarball {
+    pub(crate) name: CrateName,
+    pub(crate) checksum: Checksum,
     /// Where its files have pages.
-    pub url: VersionUrl,
+    pub(crate) url: VersionUrl,
 }
 
 /// Where the links of a readme lead, and the file with the readme. A mirrored crate can have the same tarball as a private one, and its page must not
@@ -87,7 +87,11 @@ impl State {
 
 impl Inspector {
     /// Returns the contents of a version. If this takes too long, the page is sent without them, and the next one has them.
-    pub async fn contents(self: &Arc<Self>, app: &Arc<App>, tarball: Tarball) -> Arc<Contents> {
+    pub(crate) async fn contents(
+        self: &Arc<Self>,
+        app: &Arc<App>,
+        tarball: Tarball,
+    ) -> Arc<Contents> {
         let source = Source::Crate(tarball);
         self.find(source.key(), source.read(Arc::clone(app))).await
     }
@@ -119,11 +123,11 @@ impl Inspector {
     }
 
     /// Drops what was read from this file.
-    pub fn remove(&self, checksum: &Checksum) {
+    pub(crate) fn remove(&self, checksum: &Checksum) {
         self.state.lock().cache.remove(checksum);
     }
 
-    pub fn clear(&self) {
+    pub(crate) fn clear(&self) {
         self.state.lock().cache.clear();
     }
 

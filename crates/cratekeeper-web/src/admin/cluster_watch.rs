@@ -27,12 +27,12 @@ pub(crate) struct ClusterWatch {
 }
 
 impl ClusterWatch {
-    pub fn new(backups: Arc<BackupStatusCache>) -> ClusterWatch {
+    pub(crate) fn new(backups: Arc<BackupStatusCache>) -> ClusterWatch {
         ClusterWatch { backups, task: OnceLock::new(), last: Mutex::default() }
     }
 
     /// Returns the state without waiting, unless it is unknown or old.
-    pub fn state(self: &Arc<Self>, app: &Arc<App>) -> Option<ClusterState> {
+    pub(crate) fn state(self: &Arc<Self>, app: &Arc<App>) -> Option<ClusterState> {
         self.task.get_or_init(|| {
             let node = Arc::downgrade(app);
             keep_running("cluster_page", self, move |this| this.watch(node.clone()))

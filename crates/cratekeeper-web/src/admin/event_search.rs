@@ -230,11 +230,10 @@ fn count_older<E>(
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_http::error::ErrorKind;
-
     use std::convert::Infallible;
 
     use cratekeeper_domain::{Actor, CrateEvent, CrateName, RequestId};
+    use cratekeeper_http::error::ErrorKind;
 
     use super::*;
 

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use cratekeeper_base::SizedCache;
-use cratekeeper_base::spawn_blocking;
+use cratekeeper_base::{SizedCache, spawn_blocking};
 use cratekeeper_domain::{Checksum, StoredArchive};
 use cratekeeper_formats::docs::DocsArchive;
 use cratekeeper_http::error::ApiError;
@@ -30,11 +29,11 @@ impl Default for Archives {
 }
 
 impl Archives {
-    pub fn remove(&self, checksum: &Checksum) {
+    pub(crate) fn remove(&self, checksum: &Checksum) {
         self.0.remove(checksum);
     }
 
-    pub fn clear(&self) {
+    pub(crate) fn clear(&self) {
         self.0.clear();
     }
 
@@ -57,10 +56,15 @@ impl Archives {
     }
 
     fn find(&self, stored: StoredArchive) -> Opened {
+        let mut kept = self.0.lock();
+        if let Some(known) = kept.get(&stored.checksum) {
+            return known;
+        }
+        let new = Opened::default();
         // The list of its files needs some memory, too.
         let bytes = usize::try_from(stored.bytes / 4 * 5).unwrap_or(usize::MAX / 2);
-        self.0.insert_if(stored.checksum, Opened::default(), bytes, |known| known.is_none());
-        self.0.get(&stored.checksum).unwrap_or_default()
+        kept.insert(stored.checksum, Arc::clone(&new), bytes);
+        new
     }
 }
 

@@ -4,8 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::Response;
-use cratekeeper_base::now_ms;
-use cratekeeper_base::random_bytes;
+use cratekeeper_base::{now_ms, random_bytes};
 use cratekeeper_cluster::{ExecuteError, Request};
 use cratekeeper_domain::{
     Account, AccountCommand, Actor, IdentityHash, Login, Rejection, RejectionKind, SessionCommand,
