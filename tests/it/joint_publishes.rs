@@ -110,10 +110,11 @@ async fn publish(
     token: &str,
     arguments: &[&str],
 ) -> Outcome {
-    Cli::new("publish")
+    Cli::new("publish --server")
+        .arg(&cluster.public_url)
         .args(arguments)
         .with_cargo(cargo)
-        .login(&cluster.public_url, token)
+        .env("CRATEKEEPER_TOKEN", token)
         .current_dir(directory)
         .run()
         .await

@@ -18,10 +18,13 @@ pub fn cratekeeper() -> PathBuf {
     path
 }
 
-/// The `cratekeeper` that contains the mutations. The first call builds it, which takes minutes.
+/// The `cratekeeper` that contains the mutations: `CRATEKEEPER_MUTATED`, if it is set. Otherwise, the first call builds it, which takes minutes.
 pub fn mutated_cratekeeper() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     BUILT.get_or_init(|| {
+        if let Some(path) = std::env::var_os("CRATEKEEPER_MUTATED") {
+            return PathBuf::from(path);
+        }
         let target = target_profile_dir();
         let target = target.parent().expect("a profile is in a target directory");
         let built = Command::new(workspace().join("scripts/build-mutated"))

@@ -1,6 +1,6 @@
 //! Runs the command line, and checks how it ends.
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::path::Path;
 use std::process::Stdio;
 
@@ -47,7 +47,10 @@ impl Arguments for Vec<&str> {
 /// A call of the command line. It has no input, and is killed if the test stops waiting for it.
 #[derive(Debug)]
 #[must_use]
-pub struct Cli(Box<Command>);
+pub struct Cli {
+    command: Box<Command>,
+    last_arguments: Vec<OsString>,
+}
 
 impl Cli {
     /// A command that gets no server and no token. [`crate::Cluster::cli`] adds both.
@@ -59,21 +62,28 @@ impl Cli {
     pub fn of(program: impl AsRef<OsStr>) -> Cli {
         let mut command = Box::new(Command::new(program));
         command.stdin(Stdio::null()).kill_on_drop(true);
-        Cli(command)
+        Cli { command, last_arguments: Vec::new() }
     }
 
     pub fn arg(mut self, argument: impl AsRef<OsStr>) -> Cli {
-        self.0.arg(argument);
+        self.command.arg(argument);
         self
     }
 
     pub fn args(mut self, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Cli {
-        self.0.args(arguments);
+        self.command.args(arguments);
+        self
+    }
+
+    /// Adds an option after all other arguments, so that it never separates another option from its value.
+    pub(crate) fn last_option(mut self, name: &str, value: impl Into<OsString>) -> Cli {
+        self.last_arguments.push(name.into());
+        self.last_arguments.push(value.into());
         self
     }
 
     pub fn env(mut self, name: &str, value: impl AsRef<OsStr>) -> Cli {
-        self.0.env(name, value);
+        self.command.env(name, value);
         self
     }
 
@@ -83,23 +93,24 @@ impl Cli {
     }
 
     pub fn current_dir(mut self, directory: impl AsRef<Path>) -> Cli {
-        self.0.current_dir(directory);
+        self.command.current_dir(directory);
         self
     }
 
     /// Replaces the whole environment with that of this user of cargo.
     pub fn with_cargo(mut self, cargo: &Cargo) -> Cli {
-        cargo.isolate(&mut self.0);
+        cargo.isolate(&mut self.command);
         self
     }
 
     /// For a test that needs the running process, or its exit code.
-    pub fn into_command(self) -> Command {
-        *self.0
+    pub fn into_command(mut self) -> Command {
+        self.command.args(self.last_arguments);
+        *self.command
     }
 
-    pub async fn run(mut self) -> Outcome {
-        self.0.output().await.expect("the binary starts").into()
+    pub async fn run(self) -> Outcome {
+        self.into_command().output().await.expect("the binary starts").into()
     }
 
     /// Returns the standard output. Panics if the command fails.
@@ -118,7 +129,7 @@ impl Cli {
     }
 
     async fn ends_with(self, success: bool) -> Outcome {
-        let arguments = format!("{:?}", Vec::from_iter(self.0.as_std().get_args()));
+        let arguments = format!("{:?}", Vec::from_iter(self.command.as_std().get_args()));
         let outcome = self.run().await;
         let Outcome { stdout, stderr, .. } = &outcome;
         assert_eq!(outcome.success, success, "the success of {arguments}: {stdout}{stderr}");
@@ -134,6 +145,12 @@ mod tests {
     async fn only_a_text_is_split_at_spaces() {
         let printf = Cli::of("printf").args("%s, a b".words()).args(["c d"].words());
         assert_eq!(printf.ok().await, "a,b,c d,");
+    }
+
+    #[tokio::test]
+    async fn a_last_option_follows_later_arguments() {
+        let echo = Cli::of("echo").arg("--to").last_option("--server", "url").arg("place");
+        assert_eq!(echo.ok().await, "--to place --server url\n");
     }
 
     #[tokio::test]

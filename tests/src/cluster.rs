@@ -429,8 +429,8 @@ impl Cluster {
     }
 
     fn as_admin(&self, cli: Cli) -> Cli {
-        cli.args(["--server", &self.public_url, "--token-file"])
-            .arg(self.scratch.path().join("admin-token"))
+        cli.last_option("--server", &self.public_url)
+            .last_option("--token-file", self.scratch.path().join("admin-token"))
     }
 
     /// File of a tarball in the store, if it is there. Nodes use an older layout of the store in the first seconds after their start.

@@ -13,7 +13,6 @@ pub(crate) const WAITING_DAYS: i64 = 8;
 
 pub(crate) struct Calendar {
     pub(crate) cluster: Cluster,
-
     /// How far the clocks are ahead.
     pub(crate) ahead: Duration,
 }
