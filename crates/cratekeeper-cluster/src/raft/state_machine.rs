@@ -162,7 +162,6 @@ fn apply_entry(
     staged: &mut StagedWrites<'_>,
     head: &mut Head,
     changes: &mut BatchChanges,
-
     entry: &Entry,
 ) -> Result<ApplyOutcome, StorageError> {
     match &entry.payload {
