@@ -61,7 +61,9 @@ async fn nodes_use_a_renewed_certificate_without_a_restart(release: &Release) {
     let before = release.pods().await;
     let expiry_dates = async || -> BTreeSet<String> {
         let members = release.healthy().await.members.into_iter();
-        members.map(|member| member.certificate_expires_at.expect("it has one")).collect()
+        members
+            .map(|member| member.certificate_expires_at.expect("it has one").to_string())
+            .collect()
     };
     let old = expiry_dates().await;
     let traffic = Traffic::start(release).await;
