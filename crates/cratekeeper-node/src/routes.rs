@@ -96,7 +96,7 @@ async fn wrapped(State(pages): State<Arc<PageState>>, request: Request, next: Ne
 
 /// Returns the descriptions of all routes.
 pub(crate) fn described() -> OpenApi {
-    all_routes().into_openapi().merge_from(web::described())
+    all_routes().into_openapi().merge_from(web::described_routes().into_openapi())
 }
 
 fn all_routes() -> OpenApiRouter<Arc<App>> {
@@ -131,9 +131,12 @@ mod tests {
 
     #[test]
     fn every_route_is_described() {
-        let (router, described) = all_routes().split_for_parts();
+        let (api, _) = all_routes().split_for_parts();
+        let (pages, _) = web::described_routes().split_for_parts();
+        let described = described();
+
         // axum cannot list its routes, but its debug output contains them: `RouteId(1): "/me"`.
-        let shown = format!("{router:?}");
+        let shown = format!("{api:?} {pages:?}");
         let routes: BTreeSet<&str> = shown
             .split('"')
             .skip(1)

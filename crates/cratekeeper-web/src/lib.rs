@@ -57,18 +57,12 @@ use cratekeeper_http::response::protocol::{Protocol, format_of};
 use http::header::{ACCEPT, ALLOW, COOKIE};
 use http::{HeaderMap, StatusCode};
 pub use page_state::PageState;
-use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use visit::Visit;
 
-/// Returns the part of the document of the API that describes pages.
-pub fn described() -> OpenApi {
-    described_routes().into_openapi()
-}
-
 /// Routes of the pages that the document of the API describes.
-fn described_routes() -> OpenApiRouter<Arc<PageState>> {
+pub fn described_routes() -> OpenApiRouter<Arc<PageState>> {
     OpenApiRouter::default()
         .routes(routes!(home::home))
         .routes(routes!(me::me))
