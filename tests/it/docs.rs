@@ -26,6 +26,9 @@ const ISSUERS: [&str; 4] = [
     "issuer.kubernetes.url=https://kubernetes.default.svc.cluster.local",
 ];
 
+/// Prevents that commands silently go untested when pages move or are rewritten.
+const EXECUTED_BLOCKS_MIN: usize = 98;
+
 /// Time limit for all commands of one page.
 const PAGE_WITHIN: Duration = Duration::from_secs(400);
 
@@ -47,6 +50,7 @@ async fn every_command_in_the_documentation_works() {
             run_page(&page).await;
         }
     }
+    assert!(run >= EXECUTED_BLOCKS_MIN, "only {run} blocks of commands were run");
     figure("blocks of commands in the documentation, run", run);
     figure("the same, not run for a reason that is given", not_run);
 }
@@ -108,12 +112,12 @@ fn read_sources(directory: &Path, sources: &mut String) {
     }
 }
 
-/// Most pages have the same commands as in the previous release. If both tests run, the one that reaches such a page first checks it.
+/// Many pages have the same commands as in the previous release. If both tests run, the one that reaches such a page first checks it.
 fn is_first_run(page: &Page) -> bool {
     static STARTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     let blocks = page.blocks.iter().filter(|block| block.not_run.is_none());
     let commands = Vec::from_iter(blocks.map(|block| &block.commands));
-    STARTED.lock().insert(format!("{} {:?} {commands:?}", page.path, page.stage))
+    STARTED.lock().insert(format!("{:?} {commands:?}", page.stage))
 }
 
 /// Runs a page in an empty directory with an empty home. `cratekeeper` is the binary under test, and `deploy` and `docs` are those of the

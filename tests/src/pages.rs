@@ -35,14 +35,11 @@ pub struct Block {
     pub prepares: bool,
 }
 
-/// Parses README.md and every page in `docs/`. Panics with a message if a page does not have the format that the tests need.
+/// Parses README.md and every page of the manual. Panics with a message if a page does not have the format that the tests need.
 pub fn pages() -> Vec<Page> {
-    let mut paths = vec!["README.md".to_owned()];
-    let docs = fs::read_dir(workspace().join("docs")).expect("there is documentation");
-    paths.extend(docs.flatten().filter_map(|entry| {
-        let name = entry.file_name().into_string().ok()?;
-        name.ends_with(".md").then(|| format!("docs/{name}"))
-    }));
+    let mut paths = files_below("docs");
+    paths.push("README.md".to_owned());
+    paths.retain(|path| is_in_manual(path));
     paths.sort();
     let read = |path: &str| fs::read_to_string(workspace().join(path)).expect("a page can be read");
     paths.iter().map(|path| parse(path, &read(path))).collect()
@@ -51,14 +48,28 @@ pub fn pages() -> Vec<Page> {
 /// Like [`pages`], for those of the previous release. If the history is not available, prints a message and returns `None`.
 pub fn released_pages() -> Option<Vec<Page>> {
     let commit = previous_commit();
-    let Some(listed) = git(&["ls-tree", "--name-only", &commit, "README.md", "docs/"]) else {
+    let Some(listed) = git(&["ls-tree", "-r", "--name-only", &commit, "README.md", "docs/"]) else {
         let reason = format!("skipped: this is no git repository with the commit {commit}");
         figure("commands of the previous release", reason);
         return None;
     };
-    let paths = listed.lines().filter(|path| path.ends_with(".md"));
+    let paths = listed.lines().filter(|path| is_in_manual(path));
     let read = |path: &str| git(&["show", &format!("{commit}:{path}")]).expect("git has the page");
     Some(paths.map(|path| parse(path, &read(path))).collect())
+}
+
+/// Returns all files in a folder and its subfolders. All paths are relative to the workspace.
+pub fn files_below(folder: &str) -> Vec<String> {
+    let entries = fs::read_dir(workspace().join(folder)).expect("the folder exists").flatten();
+    let files = entries.flat_map(|entry| {
+        let path = format!("{folder}/{}", entry.file_name().to_string_lossy());
+        if entry.path().is_dir() { files_below(&path) } else { vec![path] }
+    });
+    files.collect()
+}
+
+fn is_in_manual(path: &str) -> bool {
+    path.ends_with(".md") && !path.starts_with("docs/design/")
 }
 
 fn git(arguments: &[&str]) -> Option<String> {
@@ -120,7 +131,7 @@ fn blocks(path: &str, text: &str) -> Vec<Block> {
                 });
             }
         }
-        above = line;
+        above = line.trim_start();
     }
     blocks
 }
