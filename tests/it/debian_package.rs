@@ -68,7 +68,7 @@ fn package(debian: &Debian, place: &str, binary: &Path) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// The configuration for one machine, as in `docs/install.md`.
+/// The configuration for one machine, as in `docs/install/linux.md`.
 fn configuration() -> String {
     let arguments = ["config", "init", "--public-url"];
     let printed = Command::new(cratekeeper())

@@ -27,7 +27,7 @@ const ISSUERS: [&str; 4] = [
 ];
 
 /// Prevents that commands silently go untested when pages move or are rewritten.
-const EXECUTED_BLOCKS_MIN: usize = 98;
+const EXECUTED_BLOCKS_MIN: usize = 99;
 
 /// Time limit for all commands of one page.
 const PAGE_WITHIN: Duration = Duration::from_secs(400);
@@ -238,7 +238,7 @@ impl Running {
         ];
         arguments.extend(ISSUERS.map(|issuer| format!("--set={issuer}")));
         // Other pages need no lists of their images.
-        if !page.path.contains("vulnerabilities") {
+        if !page.path.ends_with("sboms.md") && !page.path.ends_with("vulnerabilities.md") {
             arguments.push("--no-sbom-worker".to_owned());
         }
         let log = scratch.log("dev");

@@ -1,4 +1,4 @@
-//! Lets everything hang that a node waits for. The table "If something hangs" in `docs/reliability.md` is the expected result.
+//! Lets everything hang that a node waits for. The table "If something hangs" in `docs/reference/guarantees.md` is the expected result.
 
 mod clients;
 mod dns;
@@ -55,8 +55,8 @@ struct Row {
 }
 
 fn table() -> Vec<Row> {
-    let page =
-        fs::read_to_string(workspace().join("docs/reliability.md")).expect("the page exists");
+    let page = fs::read_to_string(workspace().join("docs/reference/guarantees.md"))
+        .expect("the page exists");
     let head = format!("| what hangs | {} | alerts |", COLUMNS.join(" | "));
     let lines = page.lines().skip_while(|line| *line != head).skip(2);
     let row = |line: &str| {

@@ -7,7 +7,7 @@ use cratekeeper_tests::{Cargo, Cluster, Outcome, Package, Setup, workspace};
 use serde_json::json;
 
 const REGISTRY: [&str; 2] = ["--registry", "mine"];
-/// Printed by cargo if a version is in the index. `docs/cargo.md` explains what it means after a lost connection.
+/// Printed by cargo if a version is in the index. `docs/cargo/publish.md` explains what it means after a lost connection.
 const ALREADY_EXISTS: &str = "already exists";
 
 #[tokio::test(flavor = "multi_thread")]
@@ -45,7 +45,7 @@ async fn versions_and_names(cluster: &Cluster, alice: &Cargo) {
     let publish = ["publish", "--no-verify"];
     let again = alice.place("shared-name");
     refused(alice, &again, &publish).await.says(&["shared-name@1.0.0", ALREADY_EXISTS]);
-    assert!(cargo_page().contains(ALREADY_EXISTS));
+    assert!(cargo_page("publish").contains(ALREADY_EXISTS));
 
     let alike = alice.library("shared_name", "1.1.0", "");
     refused(alice, &alike, &publish).await.says(&["shared_name", "shared-name"]);
@@ -75,8 +75,8 @@ async fn a_yanked_version(cluster: &Cluster) {
     assert!(warning.contains(expected), "{warning}");
 }
 
-fn cargo_page() -> String {
-    fs::read_to_string(workspace().join("docs/cargo.md")).expect("there is a page about cargo")
+fn cargo_page(name: &str) -> String {
+    fs::read_to_string(workspace().join(format!("docs/cargo/{name}.md"))).expect("the page exists")
 }
 
 /// Publishing a workspace stops at members that are already published, and works without them.
@@ -134,7 +134,7 @@ async fn the_recommended_tokens_work_with_authenticated_reads() {
     let place = first.library("tool", "1.0.0", "");
     publish(&first, &place).await;
 
-    let page = cargo_page();
+    let page = cargo_page("ci");
     let (_, table) = page
         .split_once("| cargo command | scopes |\n|---|---|\n")
         .expect("the page recommends scopes");

@@ -1,4 +1,4 @@
-//! The trials in README.md and docs/mirror.md, in a network that contains only stand-ins for public registries.
+//! The trials in README.md and docs/supply-chain/mirrors.md, in a network that contains only stand-ins for public registries.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -107,7 +107,7 @@ async fn the_trial_of_mirrors_works_word_for_word() {
     let public = PublicRegistries::start().await;
     let network = public.urls().iter().fold(empty, |network, url| network.with(url));
     let reader = public.reader(&network).await;
-    let [start, connect, install, deny, refused, undo] = blocks("docs/mirror.md");
+    let [start, connect, install, deny, refused, undo] = blocks("docs/supply-chain/mirrors.md");
 
     let (first, greeting) = Dev::start(&reader, &start, ADVISORIES_READ).await;
     let pypi = &public.pypi;

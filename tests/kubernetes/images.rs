@@ -47,7 +47,7 @@ async fn build_toolchain(terminal: &Terminal) {
     let sysroot = std::process::Command::new("rustc").args(["--print", "sysroot"]).output();
     let sysroot_text =
         String::from_utf8(sysroot.expect("rustc starts").stdout).expect("it is a path");
-    terminal.write("Dockerfile", &block("docs/documentation.md", "FROM rust"));
+    terminal.write("Dockerfile", &block("docs/cargo/rustdoc.md", "FROM rust"));
     let commands = format!(
         "buildah from --name rust localhost/debian-base
         for part in bin/{{cargo,rustc,rustdoc}} lib; do buildah add rust '{}'/$part /usr/local/$part; done

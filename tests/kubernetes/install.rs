@@ -33,7 +33,7 @@ async fn the_guide_installs_a_registry_that_cargo_can_use(release: &Release) {
     let stranger = release.public().with_token("");
     assert_eq!(stranger.download("first", "1.0.0").await.status, 401);
 
-    release.terminal.follow("docs/upgrade.md", "helm upgrade crates").await;
+    release.terminal.follow("docs/operate/upgrade.md", "helm upgrade crates").await;
     release.rolled_out().await;
     release.assert_undisturbed(&pods).await;
 }

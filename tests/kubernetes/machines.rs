@@ -109,7 +109,7 @@ async fn clients_continue_when_a_machine_loses_power(release: &Release) {
     cargo_since.assert_none_failed();
     assert!(reads_since.longest() < Duration::from_secs(20), "{reads_since}");
 
-    // "Replace a node" in docs/operate.md. The volume moves to another machine.
+    // "Replace a node" in docs/operate/nodes.md. The volume moves to another machine.
     release.run(&format!("kubectl delete node {}", lost.machine)).await;
     eventually("the pod runs on another machine", 180, async || {
         let pods = release.pods().await;

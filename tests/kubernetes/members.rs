@@ -52,7 +52,7 @@ async fn removing_nodes_fails_no_request(release: &Release) {
     release.install(NO_RETRIES).await;
     let traffic = Traffic::start(release).await;
     release.terminal.refused(&format!("{UPGRADE} --set replicas=1"), "allowScaleDown").await;
-    release.terminal.follow(CHART_README, "--set allowScaleDown=true").await;
+    release.terminal.follow(OPERATE, "--set allowScaleDown=true").await;
     release.rolled_out().await;
     traffic.continues(50).await;
     let report = traffic.stop(release).await;
@@ -106,7 +106,7 @@ async fn one_node_grows_to_three_with_its_crates_and_downloads(release: &Release
         release.assert_has(&package).await;
     }
 
-    release.terminal.follow(CHART_README, "--cascade=orphan").await;
+    release.terminal.follow(OPERATE, "--cascade=orphan").await;
     copy_tarballs_to_the_bucket(release).await;
     let three_nodes = release.terminal.adapted(&block(CHART_README, "--set replicas=3"));
     release

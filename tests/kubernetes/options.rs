@@ -152,7 +152,7 @@ scenario!(
     }
 );
 async fn the_worker_documents_a_crate(release: &Release) {
-    let (page, host) = ("docs/documentation.md", format!("docs.{}", release.terminal.host()));
+    let (page, host) = ("docs/cargo/rustdoc.md", format!("docs.{}", release.terminal.host()));
     let flags = [
         format!("--set config.docs.url=https://{host} --set 'ingress.tls[0].hosts[1]={host}'"),
         "--set test.caSecret=crates-tls".to_owned(),

@@ -179,7 +179,7 @@ impl Balancer {
 
     /// Returns the block of the manual whose first line names a file of this program.
     pub fn documented(program: &str) -> String {
-        let page = fs::read_to_string(workspace().join("docs/install-reference.md"))
+        let page = fs::read_to_string(workspace().join("docs/install/load-balancer.md"))
             .expect("the page exists");
         let start = page.find(&format!("# /etc/{program}/")).expect("the page has a block");
         page[start..].split("```").next().unwrap_or_default().to_owned()

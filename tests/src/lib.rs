@@ -127,7 +127,7 @@ pub use osv::{OsvDatabase, OsvReport};
 pub use otlp::{Collector, ReceivedSpan};
 pub use package::{Package, frame, frame_claiming};
 pub use package_clients::{ClientNetwork, PackageUser, shared_go_cache};
-pub use pages::{Block, Page, Stage, files_below, pages, released_pages};
+pub use pages::{Block, Page, Stage, pages, released_pages, workspace_files};
 pub use pods::{Manifests, Pods, Termination};
 pub use ports::free_port;
 pub use power::{PoweredDisk, Tear, Torn, UnsyncedTails};

@@ -37,7 +37,7 @@ pub struct Block {
 
 /// Parses README.md and every page of the manual. Panics with a message if a page does not have the format that the tests need.
 pub fn pages() -> Vec<Page> {
-    let mut paths = files_below("docs");
+    let mut paths = workspace_files("docs");
     paths.push("README.md".to_owned());
     paths.retain(|path| is_in_manual(path));
     paths.sort();
@@ -59,11 +59,11 @@ pub fn released_pages() -> Option<Vec<Page>> {
 }
 
 /// Returns all files in a folder and its subfolders. All paths are relative to the workspace.
-pub fn files_below(folder: &str) -> Vec<String> {
+pub fn workspace_files(folder: &str) -> Vec<String> {
     let entries = fs::read_dir(workspace().join(folder)).expect("the folder exists").flatten();
     let files = entries.flat_map(|entry| {
         let path = format!("{folder}/{}", entry.file_name().to_string_lossy());
-        if entry.path().is_dir() { files_below(&path) } else { vec![path] }
+        if entry.path().is_dir() { workspace_files(&path) } else { vec![path] }
     });
     files.collect()
 }

@@ -271,9 +271,14 @@ mod tests {
     fn every_command_in_the_page_about_mirrors_is_valid() {
         let docs = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs");
         let read = |name| std::fs::read_to_string(format!("{docs}/{name}.md")).expect("the page");
-        let page = ["mirror", "mirror-reference", "policy", "policy-reference", "closed-networks"]
-            .map(read)
-            .concat();
+        let page = [
+            "supply-chain/mirrors",
+            "supply-chain/policy",
+            "supply-chain/air-gapped",
+            "reference/policy",
+        ]
+        .map(read)
+        .concat();
         let texts = page.lines().flat_map(|line| line.split('`'));
         let commands = texts.filter_map(|text| match text.strip_prefix("cratekeeper ") {
             // Without an argument, it is only the name of a command.

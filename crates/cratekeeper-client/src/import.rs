@@ -142,8 +142,8 @@ mod tests {
     #[test]
     fn the_page_about_imports_shows_valid_commands() {
         let page = concat!(
-            include_str!("../../../docs/import.md"),
-            include_str!("../../../docs/import-reference.md")
+            include_str!("../../../docs/install/migrate.md"),
+            include_str!("../../../docs/reference/import.md")
         )
         .replace("\\\n", "");
         let commands = page.lines().filter(|line| line.starts_with("cratekeeper "));

@@ -1,4 +1,4 @@
-//! A team follows `docs/vulnerabilities.md`, word for word, with the real worker.
+//! A team follows `docs/supply-chain/sboms.md`, word for word, with the real worker.
 
 use std::process::Stdio;
 
@@ -64,7 +64,7 @@ async fn the_guide_leads_from_a_push_to_the_upgrade() {
 }
 
 fn steps() -> [String; 6] {
-    let page = (pages().into_iter()).find(|it| it.path == "docs/vulnerabilities.md");
+    let page = (pages().into_iter()).find(|it| it.path == "docs/supply-chain/sboms.md");
     let blocks = page.expect("there is a page").blocks.into_iter();
     let commands: Vec<String> = blocks.map(|block| block.commands).collect();
     commands.try_into().expect("six blocks")

@@ -128,7 +128,7 @@ async fn clients_with_a_store_get_back_what_they_pushed() {
 /// Builds, pushes and pulls an image with the commands of the guide.
 async fn follow_the_guide(cluster: &Cluster, alice: &Client, run: &Path) {
     let pages = pages();
-    let guide = pages.iter().find(|page| page.path == "docs/container-images.md");
+    let guide = pages.iter().find(|page| page.path == "docs/formats/images.md");
     let mut blocks = guide.expect("there is a guide").blocks.iter();
     let block = blocks.find(|it| it.not_run.as_deref() == Some("the tests of Docker run this"));
     let commands = &block.expect("commands for Docker").commands;

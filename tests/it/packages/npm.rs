@@ -12,7 +12,7 @@ use futures::{StreamExt, stream};
 use reqwest::Method;
 use serde_json::json;
 
-const GUIDE: &str = "docs/npm.md";
+const GUIDE: &str = "docs/formats/npm.md";
 /// The reason why the tests of the documentation do not run a block.
 const RUN_HERE: &str = "the tests of npm run this";
 

@@ -57,7 +57,7 @@ fn login_on_page() -> String {
 /// Returns the blocks of the page that have this reason why its own test does not run them.
 fn blocks_on_page(reason: &str) -> Vec<String> {
     let pages = pages();
-    let page = pages.iter().find(|page| page.path == "docs/python.md");
+    let page = pages.iter().find(|page| page.path == "docs/formats/python.md");
     let blocks = page.expect("there is a page").blocks.iter();
     let blocks = blocks.filter(|block| block.not_run.as_deref() == Some(reason));
     blocks.map(|block| block.commands.clone()).collect()

@@ -174,7 +174,7 @@ async fn containerd_follows_the_guide(cluster: &Cluster, public: &str, samples: 
         let why = "SKIPPED, it is not installed (run scripts/setup)";
         return figure("public images with containerd", why);
     }
-    let guide = fs::read_to_string(workspace().join("docs/public-images.md"));
+    let guide = fs::read_to_string(workspace().join("docs/formats/kubernetes-images.md"));
     let text = guide.expect("there is a guide");
     let block = text.split("```").find_map(|it| it.strip_prefix("toml\n"));
     let file = block

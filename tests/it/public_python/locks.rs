@@ -94,7 +94,7 @@ fn forget_the_index(user: &PackageUser) {
 }
 
 fn commands_of_guide(program: &Program) -> String {
-    let page = pages().into_iter().find(|it| it.path == "docs/python.md");
+    let page = pages().into_iter().find(|it| it.path == "docs/formats/python.md");
     let reason = format!("the tests of public packages run this with {}", program.name);
     let mut blocks = page.expect("there is a guide").blocks.into_iter();
     let block = blocks.find(|block| block.not_run.as_ref() == Some(&reason));

@@ -1,4 +1,4 @@
-//! Someone on call follows `docs/recall.md`, word for word.
+//! Someone on call follows `docs/supply-chain/recall.md`, word for word.
 
 use cratekeeper_tests::{
     ClientNetwork, NpmPackage, cratekeeper, npm_tarball_path, pages, small_image,
@@ -8,7 +8,7 @@ use super::calendar::Calendar;
 use super::{Services, recall};
 
 fn steps() -> [String; 5] {
-    let page = pages().into_iter().find(|it| it.path == "docs/recall.md");
+    let page = pages().into_iter().find(|it| it.path == "docs/supply-chain/recall.md");
     let blocks = page.expect("there is a page").blocks.into_iter();
     let commands: Vec<String> = blocks.map(|block| block.commands).collect();
     commands.try_into().expect("five blocks")

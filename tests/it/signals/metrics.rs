@@ -217,10 +217,10 @@ async fn settled(cluster: &Cluster) {
 #[test]
 fn the_metrics_page_matches_the_output_of_the_binary() {
     let printed = command(&["metrics"]);
-    let path = workspace().join("docs/metrics.md");
-    let page = std::fs::read_to_string(&path).expect("docs/metrics.md is there");
+    let path = workspace().join("docs/reference/metrics.md");
+    let page = std::fs::read_to_string(&path).expect("docs/reference/metrics.md is there");
     assert!(
         page == printed,
-        "docs/metrics.md is not what `cratekeeper metrics` prints: write it again"
+        "docs/reference/metrics.md is not what `cratekeeper metrics` prints: write it again"
     );
 }

@@ -9,8 +9,15 @@ use cratekeeper_tests::{cratekeeper, figure, pages, workspace};
 use super::read;
 
 /// The first section of each leads to a successful install.
-const FORMAT_GUIDES: [&str; 7] =
-    ["cargo", "container-images", "go", "maven", "npm", "python", "ruby"];
+const FORMAT_GUIDES: [&str; 7] = [
+    "cargo/configure",
+    "formats/go",
+    "formats/images",
+    "formats/maven",
+    "formats/npm",
+    "formats/python",
+    "formats/ruby",
+];
 const WORDS_BEFORE_INSTALL_MAX: usize = 400;
 
 const COMMANDS_INTRODUCTION: &str = "# CLI reference
@@ -24,14 +31,14 @@ fn the_reference_of_commands_is_their_help() {
     let mut page = COMMANDS_INTRODUCTION.to_owned();
     describe(&[], &mut page);
 
-    let file = workspace().join("docs/commands.md");
+    let file = workspace().join("docs/reference/commands.md");
     if std::env::var_os("BLESS").is_some() {
         fs::write(&file, &page).expect("docs/ is writable");
     }
     assert!(page.contains("### cratekeeper policy deny\n"), "{page}");
     assert!(
         read(&file) == page,
-        "docs/commands.md differs from the help; run this test with BLESS=1"
+        "docs/reference/commands.md differs from the help; run this test with BLESS=1"
     );
 }
 
@@ -99,8 +106,13 @@ fn the_index_lists_every_page() {
     for page in pages() {
         let name = page.path.trim_start_matches("docs/");
         let is_listed = name == "README.md" || index.contains(&format!("]({name})"));
-        assert!(is_listed, "add {name} to docs/README.md");
+        assert!(is_listed || is_pointer(&page.path), "add {name} to docs/README.md");
     }
+}
+
+/// Whether a page only leads to another. Such pages remain at paths that released programs print.
+fn is_pointer(page: &str) -> bool {
+    read(&workspace().join(page)).starts_with("# Moved\n")
 }
 
 #[test]

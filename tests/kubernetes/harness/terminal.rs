@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{Outcome, Scratch, workspace};
 
-pub(crate) const GUIDE: &str = "docs/install.md";
-pub(crate) const OPERATE: &str = "docs/operate.md";
+pub(crate) const GUIDE: &str = "docs/install/kubernetes.md";
+pub(crate) const OPERATE: &str = "docs/operate/nodes.md";
 pub(crate) const CHART_README: &str = "deploy/helm/cratekeeper/README.md";
 
 /// Only a command that hangs takes longer.

@@ -1,4 +1,4 @@
-//! The machines pull their images through the registry that runs on them, as in `docs/public-images.md`, and then all of them restart.
+//! The machines pull their images through the registry that runs on them, as in `docs/formats/kubernetes-images.md`, and then all of them restart.
 
 use cratekeeper_tests::figure;
 use serde_json::json;
@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{MACHINES, power};
 use crate::harness::{Release, block, eventually};
 
-const PAGE: &str = "docs/public-images.md";
+const PAGE: &str = "docs/formats/kubernetes-images.md";
 /// The hosts in the names of the application's image and of the registry's own. The office has both images.
 const PUBLIC: &str = "public.example.com";
 const VENDOR: &str = "vendor.example.com";

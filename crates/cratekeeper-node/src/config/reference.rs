@@ -281,7 +281,8 @@ mod tests {
 
     #[test]
     fn the_page_about_the_configuration_matches_the_source() {
-        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/configuration.md");
+        let file =
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/configuration.md");
         let there = std::fs::read_to_string(&file).expect("the page exists");
         let (introduction, _) = there.split_once(MARK).expect("the tables have a mark");
         let page = format!("{introduction}{MARK}{}", tables());
@@ -290,7 +291,7 @@ mod tests {
         } else {
             assert!(
                 there == page,
-                "docs/configuration.md does not match config/file.rs; run this test with BLESS=1"
+                "docs/reference/configuration.md does not match config/file.rs; run this test with BLESS=1"
             );
         }
     }

@@ -374,7 +374,7 @@ mod tests {
 
     #[test]
     fn the_steps_after_a_loss_are_those_of_the_documentation() {
-        let documentation = include_str!("../../../../docs/quorum-loss.md");
+        let documentation = include_str!("../../../../docs/operate/disaster-recovery.md");
         for commands in [BACK_UP, RESTORE] {
             let commands = commands.replace("\\\n    ", "");
             assert!(documentation.contains(&commands), "{commands}");

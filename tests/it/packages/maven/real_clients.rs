@@ -19,7 +19,7 @@ const HASH: &str = "cbc8a597a67c465497550c4a4a7eebdb138442c06be06a78cc1ee8715658
 
 /// Returns the examples in this language on the page about Maven, for this registry.
 fn examples(language: &str, registry: &str) -> Vec<String> {
-    let page = fs::read_to_string(workspace().join("docs/maven.md")).expect("the page");
+    let page = fs::read_to_string(workspace().join("docs/formats/maven.md")).expect("the page");
     let page = page.replace("http://127.0.0.1:8080", registry);
     let begin = format!("```{language}\n");
     let blocks = page.split(&begin).skip(1);
@@ -29,7 +29,7 @@ fn examples(language: &str, registry: &str) -> Vec<String> {
 /// Returns the commands on that page that need real clients: print the URL of the public repository, publish with Maven, use that, and both with Gradle.
 fn commands() -> [String; 4] {
     let pages = pages();
-    let page = pages.iter().find(|page| page.path == "docs/maven.md");
+    let page = pages.iter().find(|page| page.path == "docs/formats/maven.md");
     let blocks = page.expect("there is a page").blocks.iter();
     let needs_clients = |why: &String| why.starts_with("the tests of real clients run");
     let blocks = blocks.filter(|block| block.not_run.as_ref().is_some_and(needs_clients));
