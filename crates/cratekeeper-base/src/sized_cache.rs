@@ -81,20 +81,6 @@ impl<K: Hash + Eq, V: Clone> SizedCache<K, V> {
     pub fn insert(&self, key: K, value: V, value_bytes: usize) {
         self.lock().insert(key, value, value_bytes);
     }
-
-    /// Like [`SizedCache::insert`], if `condition` accepts the current value of the key. It runs under the lock, and must not use the cache.
-    pub fn insert_if(
-        &self,
-        key: K,
-        value: V,
-        value_bytes: usize,
-        condition: impl FnOnce(Option<&V>) -> bool,
-    ) {
-        let mut entries = self.lock();
-        if condition(entries.values.get(&key).map(|(current, _)| current)) {
-            entries.insert(key, value, value_bytes);
-        }
-    }
 }
 
 impl<K: Hash + Eq, V: Clone> Entries<K, V> {
@@ -158,14 +144,5 @@ mod tests {
 
         cache.put(3, "third");
         assert_eq!([1, 2, 3].map(|key| cache.peek(&key)), [None, Some("second"), Some("third")]);
-    }
-
-    #[test]
-    fn a_condition_protects_the_current_value() {
-        let cache = SizedCache::with_entries(1);
-        for new in [2, 3, 1] {
-            cache.insert_if("key", new, 0, |current| current.is_none_or(|it| *it < new));
-        }
-        assert_eq!(cache.get(&"key"), Some(3));
     }
 }
