@@ -257,11 +257,11 @@ cache:
   # -- Source of a separate volume for the cache, such as `ephemeral` or `emptyDir` (README, "Disk cache"). Empty: the volume of the node.
   volume: {}
 
-# -- Resource requests and limits of a node. If you set a memory limit, use 1Gi or more.
+# -- Resource requests and limits of a node. A node sizes its caches for its memory limit, or for 2Gi without one. docs/install/sizing.md has a table of sizes.
 resources:
   requests:
     cpu: 250m
-    memory: 512Mi
+    memory: 1Gi
 # -- Security context of the pods. The default complies with the `restricted` pod security standard. On OpenShift, the default IDs are left out.
 podSecurityContext:
   runAsNonRoot: true
