@@ -1,6 +1,7 @@
 //! Runs one node: starts all its parts in order, owns every task, and stops them in reverse order.
 
 mod advisory_watch;
+mod assembly;
 mod cache;
 mod drain;
 mod founding;
@@ -15,6 +16,7 @@ mod store;
 mod store_watch;
 mod supervisor;
 mod sweep;
+mod tasks;
 pub(crate) mod token_recovery;
 
 use std::io;
@@ -23,29 +25,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use cratekeeper_backup::{BackupStatusCache, run_scheduled_backups};
-use cratekeeper_base::random_bytes;
-use cratekeeper_cluster::{Cluster, Failure, LeaderTask, NodeOptions, Restore, Start};
-use cratekeeper_domain::{TokenId, TokenText};
-use cratekeeper_downloads::{DownloadedBy, Downloads};
+pub(crate) use assembly::{node_options, open_store};
+use cratekeeper_backup::BackupStatusCache;
+use cratekeeper_cluster::{Cluster, Failure};
 use cratekeeper_http::limits::IMAGE_UPLOADS_MAX;
 use cratekeeper_http::routes::index_file_at_once;
-use cratekeeper_mirror::{DiskSpace, Mirrors, Osv};
 use cratekeeper_services::addresses::IndexAliases;
-use cratekeeper_services::app::{App, ReadAccess};
-use cratekeeper_services::audit::{AuditState, sboms};
-use cratekeeper_services::authentication::Authentication;
-use cratekeeper_services::authentication::issuers::Issuers;
-use cratekeeper_services::listen::running_requests::RunningRequests;
+use cratekeeper_services::app::App;
 use cratekeeper_services::listen::{ListenSettings, Listener, OpenConnections};
-use cratekeeper_services::listings::Listings;
-use cratekeeper_services::refusals::Refusals;
-use cratekeeper_services::storage::StorageState;
-use cratekeeper_services::storage::quotas::QuotaWatch;
 use cratekeeper_services::tasks::{Task, keep_running};
-use cratekeeper_services::webhooks::keep_delivering;
-use cratekeeper_store::{DiskCache, Store};
-use cratekeeper_upstream::Upstream;
 use cratekeeper_web::PageState;
 use metrics_exporter_prometheus::PrometheusHandle;
 pub(crate) use restoring::{StorePlace, claim_for, founding_admin};
@@ -57,11 +45,13 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
+use self::assembly::new_app;
 use self::cache::CacheSpace;
 use self::drain::Drain;
 use self::ops::Ops;
 use self::removal::Removal;
-use crate::config::{Settings, StartSettings, TarballSettings};
+use self::tasks::{start_background, start_leader_tasks};
+use crate::config::{Settings, StartSettings};
 use crate::observe::LevelSwitch;
 use crate::routes::router;
 
@@ -74,7 +64,6 @@ const LAST_RECORDS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The ops port has only short answers.
 const OPS_GRACE: Duration = Duration::from_secs(1);
 const OPS_CONNECTIONS_MAX: usize = 64;
-const METRICS_UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A running node.
 pub(crate) struct Node {
@@ -300,7 +289,7 @@ pub(crate) enum Handover {
 #[cfg(feature = "simulation")]
 pub(crate) async fn simulate(
     settings: Settings,
-    restore: impl FnOnce(&Store) -> Option<Restore>,
+    restore: impl FnOnce(&cratekeeper_store::Store) -> Option<cratekeeper_cluster::Restore>,
     stop: CancellationToken,
 ) -> anyhow::Result<Arc<App>> {
     let listener = Listener::bind(&settings.listen).await?;
@@ -319,111 +308,6 @@ pub(crate) async fn simulate(
         open.close(LAST_NODE_GRACE).await;
     });
     Ok(app)
-}
-
-fn new_app(
-    settings: &Settings,
-    cluster: &Cluster,
-    store: Store,
-    yielding_cache: Option<DiskCache>,
-) -> Arc<App> {
-    let http = settings.http.clone();
-    let downloads = Arc::new(Downloads::resume(store.download_records(), &settings.data_dir));
-    downloads.answer_nodes(cluster);
-    let downloaded_by =
-        Arc::new(DownloadedBy::resume(store.downloader_records(), &settings.data_dir));
-    downloaded_by.answer_nodes(cluster);
-    Arc::new(App {
-        downloads,
-        downloaded_by,
-        refusals: Refusals::new(store.refusal_records()),
-        mirrors: Mirrors::new(
-            settings.upstreams.clone(),
-            cluster,
-            &store,
-            &DiskSpace::new(
-                &settings.data_dir,
-                &http.spool_dir,
-                &store,
-                settings.disk_reserve_bytes,
-                yielding_cache,
-            ),
-            &http.registry_name,
-            known_advisories(settings, cluster, &store),
-        ),
-        listings: Listings::default(),
-        storage: StorageState::default(),
-        audit: AuditState::default(),
-        running_requests: RunningRequests::default(),
-        cluster: cluster.clone(),
-        store,
-        authentication: Authentication {
-            sign_in: settings.sign_in.clone(),
-            issuers: Issuers::new(settings.issuers.clone(), &http.public_url),
-            old_tokens: settings.old_tokens.clone(),
-        },
-        webhooks: settings.webhooks.clone(),
-        settings: http,
-    })
-}
-
-fn known_advisories(settings: &Settings, cluster: &Cluster, store: &Store) -> Osv {
-    let formats = settings.upstreams.values().map(Upstream::format);
-    let rustsec = settings.advisories.clone();
-    Osv::new(&settings.osv, rustsec, formats, cluster, store, &settings.data_dir)
-}
-
-/// Starts every [`LeaderTask`]. Those without [`on_leader`] prepare something on each node first.
-fn start_leader_tasks(app: &Arc<App>, settings: &Settings) -> Vec<Task> {
-    let mut tasks = vec![
-        keep_running("sweep", app, sweep::keep_sweeping),
-        on_leader("public_files", app, sweep::public_files::PublicCleaning),
-        on_leader("retention", app, sweep::retention::DailyRetention::new),
-        on_leader("quotas", app, QuotaWatch::new),
-        on_leader("advisory_watch", app, advisory_watch::AdvisoryWatch),
-        keep_running(
-            "advisories",
-            app,
-            |it| async move { it.mirrors.osv.rustsec.maintain().await },
-        ),
-    ];
-    tasks.extend(settings.backup.clone().map(|backup| {
-        keep_running("backups", app, move |app| {
-            let spool = app.settings.spool_dir.clone();
-            run_scheduled_backups(app.cluster.clone(), app.store.clone(), spool, backup.clone())
-        })
-    }));
-    tasks
-}
-
-/// Runs a task whenever this node leads. After a panic, `new` creates it again.
-fn on_leader<T: LeaderTask + 'static>(
-    name: &'static str,
-    app: &Arc<App>,
-    new: fn(Arc<App>) -> T,
-) -> Task {
-    keep_running(name, app, move |app| app.cluster.run_as_leader(new(Arc::clone(&app))))
-}
-
-/// Starts the other tasks that need only the shared state.
-fn start_background(app: &Arc<App>, metrics: &PrometheusHandle) -> Vec<Task> {
-    let tasks = [
-        keep_running("metrics", metrics, keep_up),
-        keep_running("osv", app, |it| {
-            it.mirrors.osv.clone().maintain(it.settings.spool_dir.clone())
-        }),
-        keep_running("sboms", app, sboms::keep_current),
-        keep_running("supervisor", &app.cluster, supervisor::send_reports),
-        keep_running("store", app, |it| store_watch::watch(it.cluster.clone(), it.store.clone())),
-        keep_running("mirrors", app, |app| async move { app.mirrors.maintain().await }),
-        keep_running("downloads", app, async |it| it.downloads.keep_sharing(&it.cluster).await),
-        keep_running("users", app, async |it| it.downloaded_by.keep_sharing(&it.cluster).await),
-        keep_running("refusals", app, async |it| it.refusals.keep_sharing(&it.cluster).await),
-    ];
-    let webhooks = app.webhooks.values().cloned().map(|webhook| {
-        keep_running("webhooks", app, move |app| keep_delivering(app, webhook.clone()))
-    });
-    tasks.into_iter().chain(webhooks).collect()
 }
 
 fn founds_without_token(start: &StartSettings) -> bool {
@@ -473,67 +357,6 @@ fn ops_settings(settings: &Settings) -> ListenSettings {
     }
 }
 
-pub(crate) async fn open_store(settings: &TarballSettings) -> anyhow::Result<Store> {
-    let store = match settings {
-        TarballSettings::Disk(directory) => Ok(Store::disk(directory.clone()).await),
-        TarballSettings::S3(options) => Store::s3(options.clone()).await,
-    };
-    store.context("open the tarball store")
-}
-
-pub(crate) fn node_options(
-    settings: &Settings,
-    store: &Store,
-    restore: Option<Restore>,
-) -> anyhow::Result<NodeOptions> {
-    Ok(NodeOptions {
-        data_dir: settings.data_dir.clone(),
-        peer_listen: settings.peer_listen,
-        peer_address: settings.peer_address.clone(),
-        name: settings.name.clone(),
-        role: settings.role,
-        feature_level_max: settings.feature_level_max,
-        snapshot_bytes_per_second: settings.snapshot_bytes_per_second,
-        tls: settings.peer_tls.clone(),
-        start: start(settings, restore.is_some())?,
-        tarball_store: Arc::new(store::TarballStore(store.clone())),
-        records: store::records(store),
-        restore,
-        settings: settings.http.domain.clone(),
-        raft: settings.raft.clone(),
-        disk_reserve_bytes: settings.disk_reserve_bytes,
-        token_trust: settings.token_trust,
-        request_timeout: settings.http.request_timeout,
-        reads_need_tokens: settings.http.read_access == ReadAccess::Authenticated,
-        folded_crates_max: settings.folded_crates_max,
-        index_cache_bytes: settings.index_cache_bytes,
-    })
-}
-
-/// Converts the setting for an empty data directory. With `restores`, no token is generated, because the administrators of the old
-/// history keep their accounts.
-fn start(settings: &Settings, restores: bool) -> anyhow::Result<Start> {
-    match &settings.start {
-        StartSettings::Join { cluster, peers } => {
-            Ok(Start::Join { cluster: cluster.clone(), peers: peers.clone() })
-        }
-        StartSettings::Found { cluster, peers, admin, admin_token } => {
-            let token = match admin_token {
-                Some(token) => token.clone(),
-                None if restores => TokenText::from_random(random_bytes()),
-                None => founding::admin_token(&settings.data_dir)?,
-            };
-            Ok(Start::Found {
-                cluster: cluster.clone(),
-                peers: peers.clone(),
-                admin: admin.clone(),
-                admin_token: TokenId::from_random(random_bytes()),
-                admin_token_hash: token.hash(),
-            })
-        }
-    }
-}
-
 /// Deletes the full-text index of releases up to 0.2.0. These releases rebuild it if they are started again.
 async fn remove_search_index(data_dir: &Path) {
     let index = data_dir.join("search");
@@ -544,11 +367,3 @@ async fn remove_search_index(data_dir: &Path) {
     }
 }
 
-/// Aggregates histograms regularly. Otherwise they would grow as long as no one scrapes them.
-async fn keep_up(metrics: PrometheusHandle) {
-    let mut ticks = tokio::time::interval(METRICS_UPKEEP_INTERVAL);
-    loop {
-        ticks.tick().await;
-        metrics.run_upkeep();
-    }
-}
