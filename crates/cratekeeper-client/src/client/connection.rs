@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use cratekeeper_domain::{is_loopback, tidy_pem};
+use cratekeeper_upstream::ConfiguredResolver;
 use reqwest::Certificate;
 use tokio::time::timeout;
 use url::Url;
@@ -34,7 +35,7 @@ pub fn http_client_trusting(
     ca_file: Option<&Path>,
 ) -> anyhow::Result<reqwest::Client> {
     let authorities = ca_file.map(authorities).transpose()?.unwrap_or_default();
-    built(base(server).tls_certs_merge(authorities))
+    built(base(server).dns_resolver(ConfiguredResolver).tls_certs_merge(authorities))
 }
 
 /// Waits for the next part of an answer.
