@@ -34,6 +34,8 @@ async fn installing_upgrading_and_removing_the_package_keeps_all_data() {
     debian.ok(&format!("{ADMIN} account create ada --role publisher"));
 
     upgrade(&debian);
+    assert_has_manual(&debian, "dpkg --contents /current/*.deb");
+    assert_has_manual(&debian, "tar --list --file /current/*.tar.gz");
     let said = debian.ok("dpkg --remove cratekeeper");
     assert!(!said.contains("rror"), "{said}");
     assert_stopped(&debian);
@@ -107,6 +109,13 @@ fn upgrade(debian: &Debian) {
     assert_runs(debian);
     let said = debian.ok("journalctl --unit cratekeeper --output cat");
     assert!(!said.contains("code=killed"), "a node drains and stops: {said}");
+}
+
+fn assert_has_manual(debian: &Debian, list_files: &str) {
+    let files = debian.ok(list_files);
+    for page in ["docs/README.md", "docs/operate/nodes.md", "deploy/runbooks/cratekeeper-down.md"] {
+        assert!(files.contains(&format!("usr/share/doc/cratekeeper/{page}")), "{page}: {files}");
+    }
 }
 
 fn continue_with_the_archive(debian: &Debian) {
