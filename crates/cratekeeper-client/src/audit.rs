@@ -21,16 +21,10 @@ use crate::client::{Call, Retry, parse};
 use crate::release_name::ReleaseName;
 use crate::sbom_files::read_files;
 
-const EXAMPLES: &str = "Examples:
-  cratekeeper audit image:shop/api@1.4 --fail-on high
-  cratekeeper audit package-lock.json Cargo.lock
-  cratekeeper audit --team shop
-  cratekeeper audit dismiss CVE-2026-1234 'image:shop/*' --reason \"not reachable\" --for 90d";
-
 const WAIT_MAX: Duration = Duration::from_secs(10 * 60);
 
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, subcommand_negates_reqs = true)]
+#[command(subcommand_negates_reqs = true)]
 pub(super) struct AuditArguments {
     #[command(subcommand)]
     dismissal: Option<DismissalCommand>,

@@ -1,5 +1,6 @@
 //! The command line. Commands that read or change the registry use its API, so that scripts can do the same.
 
+mod examples;
 mod help;
 mod manual;
 

@@ -19,14 +19,6 @@ use super::{Global, Output, print};
 use crate::client::{Api, Retry, parse};
 use crate::version_list;
 
-const EXAMPLES: &str = "Examples:
-  cratekeeper recall npm/debug@4.4.2
-  cratekeeper recall CVE-2026-1234
-  cratekeeper recall --file versions.txt --upstream npm
-  cratekeeper recall --malware --since 2026-11-01
-  cratekeeper recall npm/debug@4.4.2 --yank --block --reason SEC-77
-  cratekeeper recall --undo recall-npm-debug-4.4.2.jsonl";
-
 /// Earlier than any report of malware.
 const ALWAYS: &str = "2000-01-01";
 
@@ -34,7 +26,6 @@ const WITHDRAW: &str = "Withdraw";
 
 #[derive(Debug, Args)]
 #[command(
-    after_help = EXAMPLES,
     group = ArgGroup::new("subject").required(true).multiple(true).args(["versions", "file", "malware", "undo", "unblock"]),
     group = ArgGroup::new("withdrawal").multiple(true).args(["yank", "block"]).requires("reason"),
     group = ArgGroup::new("reversal").args(["undo", "unblock"]).conflicts_with_all(["versions", "file", "malware", "upstream", "unknown", "withdrawal"]),

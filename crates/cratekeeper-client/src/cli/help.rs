@@ -3,6 +3,7 @@
 use clap::{Arg, Command, CommandFactory};
 
 use super::Arguments;
+use super::examples::with_examples;
 use crate::node::{NO_NODE, Node, is_placeholder};
 use crate::release::{VERSION, VERSION_WITHOUT_NODE};
 
@@ -30,7 +31,7 @@ const EXAMPLES: &str = "  cratekeeper login https://crates.example.com && cratek
   cratekeeper audit package-lock.json --fail-on high
   cratekeeper recall npm/debug@4.4.2
 
-`cratekeeper COMMAND --help` explains a command. The manual begins at docs/README.md in the source code.";
+`cratekeeper COMMAND --help` explains a command. The manual begins at docs/README.md, in the source code or in /usr/share/doc/cratekeeper.";
 
 /// Commands for which the caller chooses no registry, and the options that they do not need.
 const LOCAL: [&str; 13] = [
@@ -64,7 +65,7 @@ pub fn command(node: Option<Node>) -> Command {
         command = command.mut_subcommand(name, |local| local.args(ignored.clone()));
     }
     let overview = overview(&command);
-    command.help_template(format!(
+    command.mut_subcommands(with_examples).help_template(format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{overview}{{options}}{{after-help}}"
     ))
 }
