@@ -449,7 +449,10 @@ fn names_with_dots_become_valid_service_names() {
 fn alerts_and_dashboards_match_their_source_files() {
     let files = workspace().join("deploy/helm/cratekeeper/files");
     let rules = std::fs::read_to_string(files.join("alerts.yaml")).ok();
-    let rules: Option<Value> = rules.map(|text| serde_saphyr::from_str(&text).expect("YAML"));
+    let rules: Option<Value> = rules.map(|text| {
+        let unlinked = text.lines().filter(|line| !line.contains("runbook_url:"));
+        serde_saphyr::from_str(&Vec::from_iter(unlinked).join("\n")).expect("YAML")
+    });
     let dashboards = std::fs::read_dir(files.join("dashboards")).into_iter().flatten();
     let dashboards: Vec<_> = dashboards.flatten().map(|entry| entry.path()).collect();
     let on = ["metrics.prometheusRule.enabled=true", "metrics.dashboards.enabled=true"];

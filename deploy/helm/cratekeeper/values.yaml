@@ -149,7 +149,7 @@ peerTls:
     days: 3650
 
 drain:
-  # -- Maximum time that a stopping node waits until the others have a majority without it, in seconds.
+  # -- Maximum time that a stopping node waits until the others have a quorum without it, in seconds.
   waitSeconds: 20
   # -- How long a stopping node keeps serving after it reports not ready, in seconds. The load balancer must notice within that time: use 70 for an
   # AWS ALB and 120 for an NLB. Then also raise the timeout of upgrades: Helm and Flux wait for 5 minutes by default.
@@ -382,7 +382,7 @@ backup:
         memory: 128Mi
 
 docsWorker:
-  # -- Image of a worker that documents versions without documentation. It contains `cratekeeper`, cargo and a C compiler (`docs/documentation.md` shows
+  # -- Image of a worker that documents versions without documentation. It contains `cratekeeper`, cargo and a C compiler (`docs/cargo/rustdoc.md` shows
   # how to build it). Empty: no worker.
   image: ""
   # -- Secret with a `token` that has only the scopes `read` and `docs`.
@@ -422,7 +422,7 @@ sbomWorker:
       memory: 4Gi
 
 restore:
-  # -- Backup to restore when the cluster is founded: `s3://bucket/prefix` or a path. Ignored by a cluster that already has data.
+  # -- Backup to restore when the cluster is bootstrapped: `s3://bucket/prefix` or a path. Ignored by a cluster that already has data.
   from: ""
   # -- Last event to restore: its sequence number, or a time (RFC 3339). Empty: all events.
   until: ""
@@ -442,7 +442,7 @@ metrics:
     enabled: false
     # -- Labels that your Prometheus looks for.
     labels: {}
-    # -- URL at which you publish the runbooks from `deploy/runbooks`. Each alert contains a link to its runbook.
+    # -- URL at which you publish the runbooks from `deploy/runbooks`. Empty: alerts have no `runbook_url`.
     runbooks: ""
   dashboards:
     # -- Create a ConfigMap for each Grafana dashboard.

@@ -27,6 +27,8 @@ spec:
 {{- end }}
 {{- with .prometheusRule.runbooks }}
 {{- $rules = replace "https://cratekeeper.example/runbooks" (trimSuffix "/" .) $rules }}
+{{- else }}
+{{- $rules = regexReplaceAll "\n +runbook_url: .*" $rules "" }}
 {{- end }}
 {{- if and .prometheusRule.enabled $rules }}
 ---
