@@ -93,7 +93,7 @@ async fn commands_use_the_token_of_cargo_and_name_what_is_missing() {
     assert!(said(&refused).contains(&hint), "{}", said(&refused));
     let server = ["--server", cluster.public_url.as_str()];
     let explained = run(&[&["trust", "explain"][..], &server].concat()).await;
-    let hint = "standard input contains no identity token";
+    let hint = "standard input contains no OIDC token";
     assert!(said(&explained).contains(hint), "{}", said(&explained));
 
     // Nothing listens there, so no request leaves this machine.

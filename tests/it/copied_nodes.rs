@@ -56,7 +56,7 @@ async fn copies_in_a_test_network_stop(cluster: &mut Cluster) {
         minor += 1;
     }
     for place in NODES..2 * NODES {
-        let advice = ["is running with the original", "a copy of the tarball store"];
+        let advice = ["is running with the original", "a copy of the blob storage"];
         refuses(cluster, place, &advice).await;
         cluster.nodes[place].start();
         refuses(cluster, place, &["is an older copy", "Do not delete"]).await;
@@ -85,7 +85,7 @@ async fn a_node_with_a_copy_of_the_store_waits(cluster: &mut Cluster) {
     cluster.nodes[moved].stop().await;
     use_store(cluster, moved, &new);
     cluster.nodes[moved].start();
-    let why = ["uses another tarball store than node"];
+    let why = ["uses different blob storage than node"];
     wait_reason(cluster, moved, &why).await;
     cluster.admin_at(moved).publish(&Package::new("late", "1.1.0")).await.expect_status(503);
     publish(cluster, leader, "late", "1.1.0").await;
@@ -163,7 +163,7 @@ async fn a_new_leader_steps_aside(cluster: &mut Cluster, place: usize) {
         asked.status == 200
     })
     .await;
-    let why = ["uses another tarball store than node"];
+    let why = ["uses different blob storage than node"];
     wait_reason(cluster, place, &why).await;
     for other in (0..NODES).filter(|other| *other != place) {
         publish(cluster, other, "kept", &format!("2.{other}.0")).await;

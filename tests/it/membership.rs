@@ -77,7 +77,7 @@ async fn refuses_to_found_over_an_existing_store() {
     node.start();
     wait_until("it refuses", async || node.exited().is_some()).await;
     let said = node.said();
-    for part in ["founded earlier", "cratekeeper restore", "empty store"] {
+    for part in ["bootstrapped earlier", "cratekeeper restore", "empty store"] {
         assert!(said.contains(part), "it did not say {part:?}:\n{said}");
     }
 }

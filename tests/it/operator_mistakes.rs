@@ -287,7 +287,7 @@ async fn a_node_left_by_a_lost_majority_serves_what_it_has() {
     assert!(status["leader"].is_null(), "{status}");
     assert_eq!(status["health"], "no majority");
     let said = cluster.cli("cluster status").fails().await;
-    assert!(said.contains("the cluster has no majority"), "{said}");
+    assert!(said.contains("the cluster has no quorum"), "{said}");
     assert!(cluster.nodes[0].said().contains(lost));
 }
 

@@ -186,7 +186,7 @@ async fn pages_work_without_a_majority() {
     alice.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let anyone = admin.with_token(NO_TOKEN);
-    let banner = "This node has no contact with a majority";
+    let banner = "This node has no contact with a quorum";
     assert!(!anyone.get("/").await.text().contains(banner));
 
     cluster.nodes[1].kill();
@@ -196,10 +196,10 @@ async fn pages_work_without_a_majority() {
         let page = anyone.get(path).await.expect_ok(path).text();
         assert!(page.contains(banner) && page.contains("anvils"), "{path}: {page}");
     }
-    wait_until("the cluster has no majority", async || {
+    wait_until("the cluster has no quorum", async || {
         let state = admin.get("/admin/cluster").await;
         let state = state.expect_ok("the state of the cluster").text();
-        state.contains("No majority.")
+        state.contains("No quorum.")
     })
     .await;
     // The token may have been revoked meanwhile, so it opens nothing else.

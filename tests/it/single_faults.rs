@@ -206,7 +206,7 @@ async fn downloads_and_deletions_work_if_all_disks_are_almost_full() {
     for place in [(leader + 1) % 3, (leader + 2) % 3] {
         disks[place].fill(u64::from(RESERVE_KIB) / 4);
     }
-    wait_until("no majority can write", async || {
+    wait_until("no quorum can write", async || {
         direct.cluster().await.to_string().contains("Too few")
     })
     .await;

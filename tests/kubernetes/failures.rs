@@ -70,7 +70,7 @@ async fn pods_wait_for_a_bucket_that_is_away(release: &Release) {
     release.begin_install(endpoint).await;
     eventually("the log names the reason", 180, async || {
         let log = release.log(&format!("{NODES}-0")).await;
-        log.contains("the tarball store is not available")
+        log.contains("the blob storage is not available")
     })
     .await;
     assert!(firewall("--delete").await.success);

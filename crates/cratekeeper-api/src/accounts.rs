@@ -65,7 +65,7 @@ pub struct NewAccount {
     /// Permanent login. Characters: `a-z 0-9 - _ .`, starting with a letter or digit.
     #[schema(max_length = 64)]
     pub login: String,
-    /// Display name in lists of owners. The history keeps it permanently, so omit it for people.
+    /// Display name in lists of owners. The audit log keeps it permanently, so omit it for people.
     #[schema(max_length = 128)]
     pub name: Option<String>,
     /// `admin`, `publisher` or `reader`.

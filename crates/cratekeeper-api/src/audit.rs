@@ -75,7 +75,7 @@ pub struct Upgrade {
     pub findings: Vec<Finding>,
 }
 
-/// A package in a list of contents, as advisories name it.
+/// A package in an SBOM, as advisories name it.
 #[derive(
     Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema,
 )]

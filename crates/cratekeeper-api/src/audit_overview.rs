@@ -29,7 +29,7 @@ pub struct ReleaseCounts {
     pub in_use: usize,
     /// Releases in use that have a finding.
     pub affected: usize,
-    /// Releases in use that have no list of contents, or another gap. They can also count as `affected`.
+    /// Releases in use that have no SBOM, or another gap. They can also count as `affected`.
     pub unchecked: usize,
     /// Like `unchecked`, but a dismissal covers their gaps. They do not count there.
     pub unchecked_dismissed: usize,

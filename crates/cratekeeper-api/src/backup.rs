@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Identity and position of the history on this node.
+/// Identity and position of the event log on this node.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Position {
     /// Release that this node runs.

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 /// State of the cluster, as known to the node that answers.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ClusterStatus {
-    /// `healthy`, `degraded` (it works, but needs attention), or `no majority` (the node that answers has no contact with a majority of the
+    /// `healthy`, `degraded` (it works, but needs attention), or `no majority` (the node that answers has no contact with a quorum of the
     /// voters).
     #[schema(value_type = String, required = true)]
     pub health: Option<String>,
@@ -23,7 +23,7 @@ pub struct ClusterStatus {
     pub node: u64,
     /// ID of the leader, or null if there is none.
     pub leader: Option<u64>,
-    /// Why the node has no contact with a majority, or null.
+    /// Why the node has no contact with a quorum, or null.
     pub problem: Option<String>,
     pub term: u64,
     /// Sequence number of the newest event applied on this node.
@@ -39,9 +39,9 @@ pub struct ClusterStatus {
     pub snapshot: Option<u64>,
     /// Index of the newest log entry that was purged.
     pub purged: Option<u64>,
-    /// Location of the tarball store.
+    /// Location of the blob storage.
     pub object_store: String,
-    /// Problems of the tarball store that the answering node knows, or null.
+    /// Problems of the blob storage that the answering node knows, or null.
     pub object_store_problem: Option<String>,
     pub members: Vec<Member>,
     /// Null if this node has no automatic backups.

@@ -21,15 +21,15 @@ pub struct EventList {
     pub next: u64,
 }
 
-/// Event with its position in the history.
+/// Event with its position in the event log.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Event {
     /// Position in the whole history. Starts at 1, without gaps.
     pub sequence: u64,
     /// Subject of the event: `crate:NAME`, `account:LOGIN`, `installation`, `upstream:NAME/CRATE`, `policy`, `use:NAME/CRATE/LOGIN`,
-    /// `access` (teams, trusted pipelines and reading limits), `identity:HASH`, `session:LOGIN/ID`, `package:FORMAT:NAME` (a
+    /// `access` (teams, trusted pipelines and read permissions), `identity:HASH`, `session:LOGIN/ID`, `package:FORMAT:NAME` (a
     /// package; for an image, only its owners), `image:NAME` (the content of an image), `public:UPSTREAM/FORMAT:NAME` (a public package),
-    /// `storage` (retention rules, their runs, and warnings about quotas), `sbom:PACKAGE` (lists of contents), `audit` (dismissals) or `findings`.
+    /// `storage` (retention rules, their runs, and warnings about quotas), `sbom:PACKAGE` (SBOMs), `audit` (dismissals) or `findings`.
     pub stream: String,
     /// Position in the stream. Starts at 1, without gaps.
     pub position: u64,
@@ -322,14 +322,14 @@ pub enum EventContent {
         /// Hash of the content, such as `sha256:…`.
         digest: String,
         bytes: u64,
-        /// Name of the file in the tarball store, below `images/`.
+        /// Name of the file in the blob storage, below `images/`.
         object: String,
     },
     /// The image has a new manifest.
     ManifestPushed {
         digest: String,
         bytes: u64,
-        /// Name of the file in the tarball store, below `images/`.
+        /// Name of the file in the blob storage, below `images/`.
         object: String,
         /// Media type with which the manifest was pushed.
         media_type: String,
@@ -521,7 +521,7 @@ pub enum EventContent {
         /// `normal`, `warning` (from 80 % on) or `full`.
         level: String,
     },
-    /// The version, or the manifest with this digest, has a new list of contents.
+    /// The version, or the manifest with this digest, has a new SBOM.
     SbomStored {
         release: String,
         /// `worker` or `publisher`. The list replaces one of the same origin.
@@ -557,7 +557,7 @@ pub enum EventContent {
         /// Login of the account that has dismissed the advisory.
         author: String,
     },
-    /// The leader has compared the lists of contents with new advisories.
+    /// The leader has compared the SBOMs with new advisories.
     FindingsReported {
         /// IDs and aliases that webhooks do not report again.
         advisories: Vec<String>,
@@ -603,11 +603,11 @@ pub struct FetchedFile {
     pub bytes: u64,
     /// Empty if the upstream declares none.
     pub license: String,
-    /// Name of its copy in the tarball store. Null if there is none.
+    /// Name of its copy in the blob storage. Null if there is none.
     pub object: Option<String>,
 }
 
-/// Archive with documentation in the tarball store.
+/// Archive with documentation in the blob storage.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(example = json!({"checksum": "9f64a747e1b97f131fabb6b447296c9b6f0201e79fb3c5356e6c77e89b6a806a", "bytes": 12345}))]
 pub struct DocsArchive {

@@ -79,7 +79,7 @@ pub struct RecalledVersion {
     pub first_download: Option<Timestamp>,
     /// True if a download or an audit is known.
     pub used: bool,
-    /// True if only lists of contents can show it: for an advisory, and for a package of an ecosystem without an upstream.
+    /// True if only SBOMs can show it: for an advisory, and for a package of an ecosystem without an upstream.
     #[serde(default)]
     pub only_in_lists: bool,
     /// All of this in sentences, such as "npm/debug 4.4.2 is malware (MAL-2025-46969)."
@@ -99,7 +99,7 @@ pub struct RecalledRelease {
     pub tags: Vec<String>,
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
-    /// In `releases`: `recalled` (the question names it), `listed` (a list of its contents does, or it depends on the malware), `same_day`, `earlier`, `built_on`, or `index` (it lists an affected image).
+    /// In `releases`: `recalled` (the question names it), `listed` (an SBOM does, or it depends on the malware), `same_day`, `earlier`, `built_on`, or `index` (it lists an affected image).
     ///
     /// In `unknown`: `other_version`, `before_download`, `other_issuer`, `no_downloads`, `no_project`, `missing_records`, `before_records`, `unnamed_downloads`,
     /// `unrecorded_use`, or `built_on` and `index` if the other image is unknown.

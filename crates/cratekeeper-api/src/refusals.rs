@@ -10,7 +10,7 @@ pub struct RefusalList {
     pub refusals: Vec<Refusal>,
     /// True if `limit` has cut the list.
     pub more: bool,
-    /// True if the node cannot read the tarball store, so that some refusals may be missing.
+    /// True if the node cannot read the blob storage, so that some refusals may be missing.
     pub incomplete: bool,
 }
 

@@ -4,7 +4,7 @@ use cratekeeper_domain::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// A list of contents that was stored.
+/// An SBOM that was stored.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct SbomUpload {
     /// Number of its packages.
@@ -28,7 +28,7 @@ pub struct SbomRelease {
     pub replaced: Option<ReplacedSbom>,
 }
 
-/// A list of contents that an upload has replaced.
+/// An SBOM that an upload has replaced.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ReplacedSbom {
     /// Number of its packages.

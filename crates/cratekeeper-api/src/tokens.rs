@@ -69,7 +69,7 @@ pub struct Me {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(example = json!({"jwt": "eyJhbGciOiJSUzI1NiJ9.eyJpc3MiOiIuLi4ifQ.c2lnbmF0dXJl"}))]
 pub struct IdentityToken {
-    /// The identity token of a job. Its audience must be the URL of this registry, with or without `https://`.
+    /// The OIDC token of a job. Its audience must be the URL of this registry, with or without `https://`.
     #[schema(max_length = 32768)]
     pub jwt: String,
 }

@@ -31,7 +31,7 @@ pub struct Trust {
     pub login: String,
     /// Name of the issuer in the configuration, or its URL if the configuration no longer contains it.
     pub issuer: String,
-    /// What the identity tokens of the jobs contain. A final `*` matches everything.
+    /// What the OIDC tokens of the jobs contain. A final `*` matches everything.
     pub claims: BTreeMap<String, String>,
     pub scopes: Vec<String>,
     /// Crates that the jobs can change: names, or prefixes that end in `*`. Empty: all crates.
@@ -52,7 +52,7 @@ pub struct NewTrust {
     pub login: String,
     /// Name of an issuer in the configuration.
     pub issuer: String,
-    /// 1 to 10 claims that the identity tokens of the jobs must contain. A final `*` matches everything.
+    /// 1 to 10 claims that the OIDC tokens of the jobs must contain. A final `*` matches everything.
     pub claims: BTreeMap<String, String>,
     /// Scopes as for tokens. Default: `read` and `publish-update`. With `read-matching` instead of `read`, jobs can read only the packages in
     /// `crates`.
@@ -84,7 +84,7 @@ pub struct CreatedTrust {
     pub other_crates: BTreeSet<String>,
 }
 
-/// Content of an identity token, and the trusted pipeline that it matches.
+/// Content of an OIDC token, and the trusted pipeline that it matches.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Explanation {
     /// URL of the issuer.

@@ -134,7 +134,7 @@ pub struct StoredDocs {
 #[serde(deny_unknown_fields)]
 #[schema(example = json!({"reason": "It contained a key."}))]
 pub struct Removal {
-    /// Reason for the removal. The history keeps it permanently.
+    /// Reason for the removal. The audit log keeps it permanently.
     #[schema(max_length = 1000)]
     pub reason: String,
 }

@@ -18,7 +18,7 @@ pub struct Webhook {
     pub format: String,
     /// Types of events for this receiver. Empty: all.
     pub events: Vec<String>,
-    /// Packages whose events it gets. Empty: all without a reading limit.
+    /// Packages whose events it gets. Empty: all without restricted read permissions.
     pub packages: Vec<String>,
     /// Owners whose packages it follows. Empty: all.
     pub owners: Vec<String>,

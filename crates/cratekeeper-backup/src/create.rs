@@ -284,7 +284,7 @@ impl<'a> Backup<'a> {
         let mut batches = self.source.records(after, head.sequence);
         while let Some(batch) = batches.recv().await {
             for record in batch? {
-                builder.push(&record).context("read the history")?;
+                builder.push(&record).context("read the event log")?;
                 if builder.last() > known {
                     self.record_bytes += record.len() as u64;
                 }

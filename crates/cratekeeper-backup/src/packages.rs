@@ -93,7 +93,7 @@ impl RestoredPackages {
         }
         let mut files = self.missing.iter().filter_map(|it| it.file.as_deref());
         if files.any(|name| name.starts_with(SBOM_FILE)) {
-            problems.push("a missing list of contents affects only audits, so do not remove its release. Store the list again with `cratekeeper sbom upload`, or that of the worker with `PUT /api/v1/sbom/result`".to_owned());
+            problems.push("a missing SBOM affects only audits, so do not remove its release. Store it again with `cratekeeper sbom upload`, or that of the worker with `PUT /api/v1/sbom/result`".to_owned());
         }
         if self.lacks_metadata {
             problems.push("the backup lacks metadata or advisories of public packages. The nodes fetch them again, and reported malware stays denied. If an upstream is offline, import a bundle that was exported without `--after`".to_owned());

@@ -162,12 +162,12 @@ fn pump(
     tokio::task::spawn_blocking(move || {
         while after < until {
             let batch = read(after).and_then(|records| match records.len() {
-                0 => Err(anyhow!("the history ends at {after}, before {until}")),
+                0 => Err(anyhow!("the event log ends at {after}, before {until}")),
                 _ => Ok(records),
             });
             let failed = batch.is_err();
             after += batch.as_ref().map_or(0, |records| records.len() as u64);
-            let sent = sender.blocking_send(batch.context("read the history")).is_ok();
+            let sent = sender.blocking_send(batch.context("read the event log")).is_ok();
             if failed || !sent {
                 return;
             }

@@ -28,7 +28,7 @@ const REQUESTED_MAX: usize = 32;
 /// Maximum number of events per check.
 const EVENTS_PER_CHECK_MAX: usize = 500;
 /// Begins what messages show as the file name of a list.
-pub(crate) const SBOM_FILE: &str = "list of contents";
+pub(crate) const SBOM_FILE: &str = "SBOM";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum CheckTarballs {

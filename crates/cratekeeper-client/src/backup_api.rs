@@ -74,7 +74,7 @@ impl BackupApi {
         let mut body = records.stream().await?;
         let mut frames = RecordFrames::default();
         let mut reached = after;
-        while let Some(chunk) = body.chunk().await.context("cannot read the history")? {
+        while let Some(chunk) = body.chunk().await.context("cannot read the event log")? {
             frames.push(&chunk);
             let mut batch = Vec::new();
             loop {

@@ -19,7 +19,7 @@ use crate::{
     tokens, trust, upstreams, usage, verify, webhook,
 };
 
-const EXIT_CODES: &str = "Exit codes: 0 success; 1 rejected or failed; 2 invalid arguments; 3 registry unreachable; 4 `cluster status` has found no majority; 65 the node was removed, or its data directory is corrupt or an older copy; \
+const EXIT_CODES: &str = "Exit codes: 0 success; 1 rejected or failed; 2 invalid arguments; 3 registry unreachable; 4 `cluster status` has found no quorum; 65 the node was removed, or its data directory is corrupt or an older copy; \
     70 the node stopped because Raft or its storage failed; 78 invalid configuration.";
 
 /// A private registry, and mirrors of public ones, for Rust, JavaScript, Python, Java, Go, Ruby, container images and plain files.
@@ -105,12 +105,12 @@ pub(crate) enum Command {
     Policy(policy::PolicyCommand),
     /// Show the vulnerabilities of a release, a lock file or a team: what to upgrade, and what was not checked.
     ///
-    /// Compares lists of contents with the advisories of OSV. If the registry is still making a list or reading advisories, it first waits for up to
+    /// Compares SBOMs with the advisories of OSV. If the registry is still creating an SBOM or reading advisories, it first waits for up to
     /// 10 minutes. Only `--fail-on` makes findings fail the command. A vulnerability without a rating counts as high.
     Audit(audit::AuditArguments),
     /// Find who has a bad version and which releases contain it, and withdraw them.
     Recall(recall::RecallArguments),
-    /// Store and get the lists of contents (SBOMs) of releases.
+    /// Store and get the SBOMs (software bills of materials) of releases.
     #[command(subcommand)]
     Sbom(sbom::SbomCommand),
     /// Show and change the rules that remove old versions and images.
@@ -123,7 +123,7 @@ pub(crate) enum Command {
     Drain(ops::DrainArguments),
     /// Check whether the local node is ready. The exit code is 0 if it is.
     Healthcheck(ops::HealthcheckArguments),
-    /// Create, verify and show backups of the history.
+    /// Create, verify and show backups of the event log.
     Backup(OfNode),
     /// Restore a backup to an empty data directory, as the first node of a new cluster.
     Restore(OfNode),
@@ -131,7 +131,7 @@ pub(crate) enum Command {
     Rebuild(OfNode),
     /// Test the registry: publish a tiny crate, download it, and yank it.
     Smoke(smoke::SmokeArguments),
-    /// Show the history of the registry (its audit log).
+    /// Show the audit log of the registry.
     #[command(subcommand)]
     Events(events::EventsCommand),
     /// Test webhooks, see how far their receivers are, and send events again.

@@ -87,7 +87,7 @@ pub(super) async fn run(command: ClusterCommand, api: &Api, output: Output) -> a
 
 /// The node that has answered cannot reach a majority of the voters.
 #[derive(Debug, thiserror::Error)]
-#[error("the cluster has no majority")]
+#[error("the cluster has no quorum")]
 pub(crate) struct NoMajority;
 
 /// A member with its ID, and its name if the cluster knows it.

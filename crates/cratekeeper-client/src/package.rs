@@ -79,7 +79,7 @@ pub(super) enum PackageCommand {
         /// Version, tag, or digest of a manifest. A manifest stays as long as it has another tag.
         #[arg(required = true, value_name = "REFERENCE")]
         references: Vec<String>,
-        /// Why the versions are removed. The history keeps it permanently.
+        /// Why the versions are removed. The audit log keeps it permanently.
         #[arg(long, value_name = "TEXT", default_value = "")]
         message: String,
         /// Remove versions of the crate, although a package of another format has the same name.

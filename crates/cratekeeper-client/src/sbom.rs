@@ -27,7 +27,7 @@ const PATH: [&str; 2] = ["package", "sbom"];
 pub(crate) enum SbomCommand {
     /// Store what a release contains, from its lock files or SBOMs.
     ///
-    /// Replaces what you have uploaded before, so pass all files in one call. The worker's list stays. Only names, versions and licenses are sent.
+    /// Replaces what you have uploaded before, so pass all files in one call. The worker's SBOM stays. Only names, versions and licenses are sent.
     Upload {
         #[command(flatten)]
         target: ReleaseArguments,
@@ -35,7 +35,7 @@ pub(crate) enum SbomCommand {
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
     },
-    /// Print the list of contents of a release as CycloneDX.
+    /// Print the SBOM of a release as CycloneDX.
     Get(ReleaseArguments),
     /// Keep running, and list the contents of each image with syft.
     ///
@@ -100,19 +100,19 @@ fn report(name: &ReleaseName, upload: SbomUpload) {
         let platform = release.platform.map(|it| format!(" ({it})"));
         let what = format!("{name}{}", platform.unwrap_or_default());
         if release.unchanged {
-            line(format!("{what} already has this list of {packages}"));
+            line(format!("{what} already has this SBOM with {packages}"));
         } else {
-            line(format!("stored a list of {packages} for {what}"));
+            line(format!("stored an SBOM with {packages} for {what}"));
         }
         if let Some(old) = release.replaced {
             let had = counted(old.packages, "package");
             let (author, time) = (print::or_dash(old.stored_by), old.stored_at);
-            line(format!("  it replaces the list of {had} that {author} uploaded at {time}"));
+            line(format!("  it replaces the SBOM with {had} that {author} uploaded at {time}"));
         }
     }
 
     if upload.packages == 0 {
-        line("the list is empty, so `cratekeeper audit` reports it as not checked");
+        line("the SBOM is empty, so `cratekeeper audit` reports it as not checked");
     } else if upload.unchecked > 0 {
         let unchecked = counted(upload.unchecked, "package");
         line(format!("{unchecked} cannot be checked. `cratekeeper audit {name}` has the reasons"));

@@ -63,7 +63,7 @@ pub(super) enum TrustCommand {
         #[command(flatten)]
         rights: Rights,
     },
-    /// Trust jobs whose identity tokens contain certain claims, for example all jobs of a group.
+    /// Trust jobs whose OIDC tokens contain certain claims, for example all jobs of a group.
     Claims {
         /// Claim that must match exactly, or up to a final `*`; may be repeated.
         #[arg(long = "claim", value_name = "NAME=VALUE", required = true, value_parser = claim)]
@@ -82,7 +82,7 @@ pub(super) enum TrustCommand {
         #[arg(value_name = "ID")]
         trust: String,
     },
-    /// Explain what the registry does with an identity token, which this command reads from standard input.
+    /// Explain what the registry does with an OIDC token, which this command reads from standard input.
     Explain,
     /// Let only pipelines publish a package, and no one with a token.
     Require {
@@ -237,14 +237,14 @@ fn arguments(claims: &Claims) -> Vec<String> {
 async fn explain(api: &Api, output: Output) -> anyhow::Result<()> {
     let mut input = std::io::stdin();
     if input.is_terminal() {
-        note("Paste the identity token of a job, and press Enter and Ctrl-D.");
+        note("Paste the OIDC token of a job, and press Enter and Ctrl-D.");
     }
     let mut jwt = String::new();
-    input.read_to_string(&mut jwt).context("cannot read the identity token from standard input")?;
+    input.read_to_string(&mut jwt).context("cannot read the OIDC token from standard input")?;
     let jwt = jwt.trim().to_owned();
     ensure!(
         !jwt.is_empty(),
-        "standard input contains no identity token. Run something like `cratekeeper trust explain < FILE`"
+        "standard input contains no OIDC token. Run something like `cratekeeper trust explain < FILE`"
     );
     let answer = api.post(&["trusts", "explain"]).body(&IdentityToken { jwt }).await?;
     print::answer_as(output, &answer, |explanation: Explanation| {

@@ -43,7 +43,7 @@ pub(super) enum UpstreamCommand {
     },
     /// Store all packages and images that lock files need, so that builds work while an upstream is down.
     Prefetch(prefetch::PrefetchArguments),
-    /// Write what has changed in all mirrors, with their files, to a bundle for a closed network. Needs an admin token.
+    /// Write what has changed in all mirrors, with their files, to a bundle for an air-gapped network. Needs an admin token.
     Export(ExportArguments),
     /// Import a file that `upstream export` has written in another registry. Needs an admin token.
     Import(ImportArguments),

@@ -273,7 +273,7 @@ pub struct CommandOutcome {
 /// Why the cluster is slow at the moment. A later variant explains the earlier ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum Delay {
-    #[error("this node was paused or had no processor time")]
+    #[error("this node was paused or had no CPU time")]
     Pause,
     #[error("the nodes are electing a leader")]
     Election,
@@ -286,7 +286,7 @@ pub enum ExecuteError {
     #[error(transparent)]
     Rejected(#[from] Rejection),
     /// No leader could decide before the deadline. Nothing was written.
-    #[error("the cluster has no leader with a majority")]
+    #[error("the cluster has no leader with a quorum")]
     NoLeader,
     /// Like `NoLeader`, but the cluster is only slow.
     #[error(transparent)]
@@ -641,7 +641,7 @@ pub enum MembershipError {
     /// The caller may not do this.
     #[error(transparent)]
     Rejected(Rejection),
-    #[error("the cluster has no leader with a majority")]
+    #[error("the cluster has no leader with a quorum")]
     NoLeader,
     #[error("the operation did not finish in time; it may still complete")]
     Unfinished,

@@ -105,7 +105,7 @@ mod tests {
         // Without a majority that agrees, no event is dated in the future.
         assert_eq!(agreed(NOW + 60_000, &[Some(NOW)], 3), Some(NOW));
         assert_eq!(agreed(NOW, &[Some(NOW + 60_000)], 2), Some(NOW));
-        assert_eq!(agreed(NOW, &[], 3), None, "no majority has reported yet");
+        assert_eq!(agreed(NOW, &[], 3), None, "no quorum has reported yet");
         assert_eq!(agreed(NOW, &[None], 3), Some(NOW), "an older release");
     }
 

@@ -264,7 +264,7 @@ async fn two_concurrent_removals_both_succeed() {
         matches!(&unknown, Err(MembershipError::Refused(why)) if why.contains("no node 9")),
         "{unknown:?}"
     );
-    let status = nodes[0].status().await.expect("two nodes have a majority");
+    let status = nodes[0].status().await.expect("two nodes have a quorum");
     let left: Vec<u64> = status.members.iter().map(|member| member.node).collect();
     assert_eq!(left, [1, 2]);
     let events =
@@ -507,7 +507,7 @@ async fn a_node_accepts_tokens_only_while_it_reaches_a_majority() {
     let left = &nodes[0];
     until(|| {
         let readiness = left.readiness();
-        !readiness.ready && readiness.reason.contains("no contact with a majority")
+        !readiness.ready && readiness.reason.contains("no contact with a quorum")
     })
     .await;
     assert!(!left.knows_tokens(Instant::now()).await);

@@ -217,7 +217,7 @@ async fn a_changed_history_cannot_be_restored() {
     let missing = refused(|it| drop(it.records.remove(6))).await;
     assert_eq!(
         missing,
-        "the history is invalid at sequence 7: the record in its place has sequence 8"
+        "the event log is invalid at sequence 7: the record in its place has sequence 8"
     );
     let swapped = refused(|it| it.records.swap(8, 9)).await;
     assert!(swapped.contains("is invalid at sequence 9"), "{swapped}");
@@ -234,7 +234,7 @@ async fn a_changed_history_cannot_be_restored() {
     options.restore = Some(history.order(history.chain()));
     restore(options).await.expect("restores");
     let again = restore(place.options(0)).await.expect_err("not empty");
-    assert!(again.to_string().contains("only a node that founds"), "{again}");
+    assert!(again.to_string().contains("only a node that bootstraps"), "{again}");
     place.start(0).await.shutdown().await;
 }
 

@@ -49,7 +49,7 @@ pub const FEATURE_LEVELS: [FeatureLevel; 23] = [
     FeatureLevel {
         level: 8,
         since: "0.3.0",
-        allows: "container images, and tokens, pipelines and reading limits for them",
+        allows: "container images, and tokens, pipelines and read permissions for them",
     },
     FeatureLevel {
         level: 9,
@@ -105,7 +105,7 @@ pub const FEATURE_LEVELS: [FeatureLevel; 23] = [
     FeatureLevel {
         level: 20,
         since: "0.5.0",
-        allows: "lists of contents, dismissed findings, and tokens with the scope `sbom`",
+        allows: "SBOMs, dismissed findings, and tokens with the scope `sbom`",
     },
     FeatureLevel {
         level: 21,
@@ -254,7 +254,7 @@ impl Feature {
     pub const RETENTION: Feature = Feature::at(19, "retention and quotas need");
 
     /// Lists of contents, dismissals, reported findings and the scope `sbom`. An older node would stop at their events and streams.
-    pub const SBOMS: Feature = Feature::at(20, "lists of contents and audits need");
+    pub const SBOMS: Feature = Feature::at(20, "SBOMs and audits need");
 
     /// Own plain files, those of upstreams, and patterns such as `file:firmware/*`. An older node would not accept their IDs.
     pub const PLAIN_FILES: Feature = Feature::at(21, "plain files need");

@@ -111,7 +111,7 @@ pub fn too_large() -> Rejection {
 }
 
 fn too_many(maximum: usize, things: &str) -> Rejection {
-    Rejection::too_large(format!("the list of contents has too many {things}: maximum {maximum}"))
+    Rejection::too_large(format!("the SBOM has too many {things}: maximum {maximum}"))
 }
 
 fn invalid(cause: impl std::fmt::Display) -> Rejection {

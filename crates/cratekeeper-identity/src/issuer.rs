@@ -69,7 +69,7 @@ impl Issuer {
     ) -> BoxFuture<'a, Result<Arc<VerifiedToken>, IdentityFault>> {
         Box::pin(async move {
             let verified = self.verify_at(token, audiences, now_s()).await;
-            verified.map_err(|fault| fault.during("verify the identity token"))
+            verified.map_err(|fault| fault.during("verify the OIDC token"))
         })
     }
 
@@ -249,25 +249,25 @@ mod tests {
 
         let valid = key.sign(&provider.claims(json!({})));
         let slash = provider.claims(json!({"iss": format!("{}/", provider.url())}));
-        assert_snapshot!(refused(&key.sign(&slash)).await, @r#"cannot verify the identity token: its issuer is "https://a.test/", but "https://a.test" is expected"#);
+        assert_snapshot!(refused(&key.sign(&slash)).await, @r#"cannot verify the OIDC token: its issuer is "https://a.test/", but "https://a.test" is expected"#);
         let other = provider.claims(json!({"aud": "other"}));
-        assert_snapshot!(refused(&key.sign(&other)).await, @r#"cannot verify the identity token: its audience is "other", but "crates" is expected"#);
+        assert_snapshot!(refused(&key.sign(&other)).await, @r#"cannot verify the OIDC token: its audience is "other", but "crates" is expected"#);
         let expired = provider.claims(json!({"exp": 1}));
         assert!(refused(&key.sign(&expired)).await.contains("it expired"));
 
         let typed = key.sign_with(&provider.claims(json!({})), |header| {
             header.typ = Some("logout+jwt".to_owned());
         });
-        assert_snapshot!(refused(&typed).await, @"cannot verify the identity token: it is a logout token");
+        assert_snapshot!(refused(&typed).await, @"cannot verify the OIDC token: it is a logout token");
         let forged = TestKey::new("a", Algorithm::ES256).sign(&provider.claims(json!({})));
-        assert_snapshot!(refused(&forged).await, @r#"cannot verify the identity token: issuer https://a.test has no key "a" that fits its ES256 signature. If this key is new, try again in a minute"#);
+        assert_snapshot!(refused(&forged).await, @r#"cannot verify the OIDC token: issuer https://a.test has no key "a" that fits its ES256 signature. If this key is new, try again in a minute"#);
         // {"alg":"none"}
         let (_, signed) = valid.split_once('.').unwrap();
         let (claims, _) = signed.split_once('.').unwrap();
         let unsigned = format!("eyJhbGciOiJub25lIn0.{claims}.");
-        assert_snapshot!(refused(&unsigned).await, @"cannot verify the identity token: its header is invalid, or names an unsupported algorithm");
-        assert_snapshot!(refused("a.b.c").await, @"cannot verify the identity token: it is not a JWT that names its issuer");
-        assert_snapshot!(refused(&"a".repeat(32_769)).await, @"cannot verify the identity token: it has 32769 bytes, maximum 32768");
+        assert_snapshot!(refused(&unsigned).await, @"cannot verify the OIDC token: its header is invalid, or names an unsupported algorithm");
+        assert_snapshot!(refused("a.b.c").await, @"cannot verify the OIDC token: it is not a JWT that names its issuer");
+        assert_snapshot!(refused(&"a".repeat(32_769)).await, @"cannot verify the OIDC token: it has 32769 bytes, maximum 32768");
         assert!(verify(&issuer, &valid).await.is_ok());
     }
 

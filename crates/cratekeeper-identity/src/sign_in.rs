@@ -126,7 +126,7 @@ impl Provider {
             let tokens = self.exchange(metadata, pending, code).await;
             let tokens = tokens.map_err(signing_in)?;
             let values = self.open(&tokens, &pending.nonce, now_s()).await;
-            let mut values = values.map_err(|fault| fault.during("verify the identity token"))?;
+            let mut values = values.map_err(|fault| fault.during("verify the OIDC token"))?;
             let access_token = tokens.access_token().secret();
             let completed = self.complete(&mut values, metadata, access_token).await;
             completed.map_err(signing_in)?;
@@ -293,7 +293,7 @@ impl Provider {
         let (subject, other) = (text_claim(values, "sub")?, text_claim(&userinfo, "sub")?);
         if subject.is_none() || subject != other {
             return invalid(format!(
-                "the identity token is for {}, but the provider's userinfo is for {}",
+                "the OIDC token is for {}, but the provider's userinfo is for {}",
                 shown(subject.unwrap_or_default()),
                 shown(other.unwrap_or_default())
             ));

@@ -109,10 +109,10 @@ async fn a_sign_in_uses_pkce_and_hides_its_nonce() {
 async fn id_tokens_of_other_sign_ins_are_rejected() {
     let visit = Visit::begin(|_| {}).await;
     let refused = async |changes: Value| visit.finish(changes).await.unwrap_err();
-    assert_snapshot!(refused(json!({"nonce": visit.pending.nonce})).await, @"cannot verify the identity token: it belongs to another sign-in. Sign in again");
-    assert_snapshot!(refused(json!({"nonce": null})).await, @"cannot verify the identity token: it belongs to another sign-in. Sign in again");
-    assert_snapshot!(refused(json!({"aud": "other"})).await, @r#"cannot verify the identity token: its audience is "other" and its `azp` is missing, but "crates" is expected"#);
-    assert!(refused(json!({"exp": 1})).await.contains("the identity token: it expired"));
+    assert_snapshot!(refused(json!({"nonce": visit.pending.nonce})).await, @"cannot verify the OIDC token: it belongs to another sign-in. Sign in again");
+    assert_snapshot!(refused(json!({"nonce": null})).await, @"cannot verify the OIDC token: it belongs to another sign-in. Sign in again");
+    assert_snapshot!(refused(json!({"aud": "other"})).await, @r#"cannot verify the OIDC token: its audience is "other" and its `azp` is missing, but "crates" is expected"#);
+    assert!(refused(json!({"exp": 1})).await.contains("the OIDC token: it expired"));
 }
 
 #[tokio::test]
@@ -160,7 +160,7 @@ async fn refused_codes_are_explained_without_the_code() {
     assert_snapshot!(visit.exchange().await.unwrap_err(), @"cannot sign in: the provider's answer to the code is invalid");
     let without = json!({"access_token": "hidden-access", "token_type": "Bearer"});
     visit.server.answer("/token", 200, &without);
-    assert_snapshot!(visit.exchange().await.unwrap_err(), @"cannot verify the identity token: the provider has not returned one");
+    assert_snapshot!(visit.exchange().await.unwrap_err(), @"cannot verify the OIDC token: the provider has not returned one");
 }
 
 #[tokio::test]
@@ -176,7 +176,7 @@ async fn userinfo_adds_missing_claims_of_the_same_person() {
 
     visit.server.answer("/userinfo", 200, &json!({"sub": "2"}));
     let refused = visit.finish(json!({"groups": null})).await.unwrap_err();
-    assert_snapshot!(refused, @r#"cannot sign in: the identity token is for "1", but the provider's userinfo is for "2""#);
+    assert_snapshot!(refused, @r#"cannot sign in: the OIDC token is for "1", but the provider's userinfo is for "2""#);
 
     // Without groups, people can still sign in. All other claims are necessary.
     visit.server.answer("/userinfo", 403, &json!({}));

@@ -27,8 +27,7 @@ const BARRIER_TIMEOUT: Duration = Duration::from_secs(3);
 const COMPARED_MAX: usize = 4;
 /// Larger files of new crates are compared on another thread, so that they do not delay other requests.
 const INLINE_BYTES_MAX: usize = 64 << 10;
-const NO_MAJORITY: &str =
-    "a majority of this registry's nodes is unreachable, and this mirror has no copy";
+const NO_MAJORITY: &str = "this registry has no quorum, and this mirror has no copy";
 
 pub(super) struct IndexReader {
     pub(super) upstream: Upstream,

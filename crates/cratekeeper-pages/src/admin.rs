@@ -40,7 +40,7 @@ impl AccessTab {
     const ALL: [(AccessTab, &str, &str); 3] = [
         (AccessTab::Accounts, "Accounts", "/admin/accounts"),
         (AccessTab::Trusts, "Pipelines", "/admin/trusts"),
-        (AccessTab::Limits, "Reading limits", "/admin/limits"),
+        (AccessTab::Limits, "Read permissions", "/admin/limits"),
     ];
 
     /// Returns links to all of these pages. This one is marked.

@@ -39,7 +39,7 @@ pub(crate) fn removal_form(
             label {
                 "Reason"
                 input name="reason" maxlength=(REASON_CHARS_MAX) autocomplete="off";
-                small { "This page and the history show it." }
+                small { "This page and the audit log show it." }
             }
             // Otherwise, Enter in the field above would remove the version.
             fieldset { label { input type="checkbox" required; " Builds that use " (version) " may break" } }

@@ -20,7 +20,7 @@ pub enum StoreError {
     #[error("the bytes of the {0} do not match its checksum or its size")]
     Corrupt(Item),
     /// The store is unreachable or rejected the call. A retry may succeed.
-    #[error("the tarball store is not available")]
+    #[error("the blob storage is not available")]
     Unavailable(#[source] Box<dyn Error + Send + Sync>),
     /// This node must not store anything here at the moment, for this reason.
     #[error("{0}")]

@@ -32,7 +32,7 @@ use super::form::Form;
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
                       form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-const NO_MAJORITY: &str = "This node has no contact with a majority of the registry's nodes. It shows its last known state, and nothing can \
+const NO_MAJORITY: &str = "This node has no contact with a quorum of the registry's nodes. It shows its last known state, and nothing can \
                            be changed here at the moment.";
 
 /// A visitor who may read crates.

@@ -53,11 +53,11 @@ async fn a_recall_finds_and_blocks_what_only_lists_show() {
     assert_eq!(named(&admin, "debian/openssl").await.len(), 3);
     let nothing = ask(&admin, "CVE-2026-2").await;
     assert!(nothing["versions"][0]["text"].to_string().contains("Check the ID"));
-    assert!(warnings(&nothing, "only_lists").contains("without a list"));
+    assert!(warnings(&nothing, "only_lists").contains("without an SBOM"));
 
     let visitor = Visitor::new(&registry.cluster.nodes[2].url()).with_token(admin.token());
     let page = visitor.get(&format!("/recall?version={CVE}")).await.text();
-    let why = "its list of contents names deb libssl3 3.0.11-1~deb99u1";
+    let why = "its SBOM names deb libssl3 3.0.11-1~deb99u1";
     assert!(page.contains(why), "{page}");
     let printed = registry.succeeds(&["recall", "debian/openssl@3.0.11"]).await;
     assert!(printed.contains(why) && !printed.contains("policy deny"), "{printed}");

@@ -20,20 +20,20 @@ async fn an_upload_replaces_only_the_publishers_list_of_its_platforms() {
     let of_worker = cyclonedx(&["pkg:npm/%40acme/found@1.0.0"]);
     registry.store_as_worker("shop/api", &first, &of_worker).await;
     let incomplete = registry.run(&["sbom", "get", API]).await;
-    incomplete.says(&["has no list of contents for linux/"]);
+    incomplete.says(&["has no SBOM for linux/"]);
 
     let cargo = registry.write("Cargo.lock", CARGO_LOCK);
     let python = registry.write("requirements.txt", "idna==3.6\n");
     let both = ["sbom", "upload", API, &cargo, &python];
     let stored = registry.succeeds(&both).await;
-    assert_eq!(stored.matches("stored a list of 3 packages").count(), 2);
+    assert_eq!(stored.matches("stored an SBOM with 3 packages").count(), 2);
     assert!(stored.contains("1 package cannot be checked"), "{stored}");
     let repeated = registry.succeeds(&both).await;
-    assert_eq!(repeated.matches("already has this list").count(), 2);
+    assert_eq!(repeated.matches("already has this SBOM").count(), 2);
 
     let one = ["sbom", "upload", API, &python, "--platform", "linux/amd64"];
     let replaced = registry.succeeds(&one).await;
-    assert_eq!(replaced.matches("replaces the list of 3").count(), 1);
+    assert_eq!(replaced.matches("replaces the SBOM with 3").count(), 1);
     let other = ["sbom", "get", API, "--platform", "linux/mips"];
     registry.run(&other).await.says(&["no platform", "linux/amd64"]);
 

@@ -76,7 +76,7 @@ async fn a_node_that_joined_late_is_enough(
     assert_eq!(unknown.header("x-cache"), Some("upstream-unavailable"));
     assert!(unknown.header("retry-after").is_some());
     let message = unknown.detail();
-    let expected = "cannot get never-requested from crates-io: a majority of this registry's nodes is unreachable, and this mirror has no copy. Try again in a moment.";
+    let expected = "cannot get never-requested from crates-io: this registry has no quorum, and this mirror has no copy. Try again in a moment.";
     assert!(message.starts_with(expected), "{message}");
     // The others may have a private crate with this name.
     assert_eq!(upstream.file_requests("never-requested"), 0);

@@ -39,8 +39,8 @@ const TEAM_LEAD: &[Story] = &[
 const ON_CALL: &[Story] = &[
     ("check health and space", &["Cluster: No backup"], &["The only node is ready", "B free"]),
     ("find who has the malware", &["Who has it"], &["some-package", "hana"]),
-    ("see who changed what", &["History", "Today"], &["hana", "@acme/ui"]),
-    ("see what changed yesterday", &["History", "Yesterday"], &["Yesterday"]),
+    ("see who changed what", &["Audit log", "Today"], &["hana", "@acme/ui"]),
+    ("see what changed yesterday", &["Audit log", "Yesterday"], &["Yesterday"]),
 ];
 
 #[tokio::test(flavor = "multi_thread")]

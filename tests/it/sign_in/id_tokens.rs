@@ -24,7 +24,7 @@ const FORGERIES: [Forgery; 16] = [
     (|it| it.header["alg"] = json!("HS256"), "issuer http"),
     (|it| it.header["kid"] = json!("unknown"), "issuer http"),
     (|it| it.key = JwtKey::rs256(), "issuer http"),
-    (|it| it.claims["sub"] = Value::Null, "the identity token is for"),
+    (|it| it.claims["sub"] = Value::Null, "the OIDC token is for"),
     (|it| it.claims["hd"] = json!("example.org"), "the claim `hd` is"),
 ];
 
@@ -40,11 +40,11 @@ async fn invalid_id_tokens_are_rejected() {
     for (forge, cause) in FORGERIES {
         provider.forge(forge);
         let device = Visitor::new(url);
-        let is_about_the_person = ["the identity token", "the claim `hd`"];
+        let is_about_the_person = ["the OIDC token", "the claim `hd`"];
         let action = if is_about_the_person.iter().any(|it| cause.starts_with(it)) {
             "sign in"
         } else {
-            "verify the identity token"
+            "verify the OIDC token"
         };
         let reason = format!("cannot {action}: {cause}");
         assert_refused(&device.sign_in().await, 401, &reason);
@@ -58,7 +58,7 @@ async fn invalid_id_tokens_are_rejected() {
     let someone_else = json!({"sub": "2", "groups": ["platform-admins"]});
     provider.reply("/userinfo", Reply::json(200, &someone_else));
     let device = Visitor::new(url);
-    let reason = "cannot sign in: the identity token is for";
+    let reason = "cannot sign in: the OIDC token is for";
     assert_refused(&device.sign_in().await, 401, reason);
     assert_eq!(cluster.admin().sequence().await, sequence);
     provider.recover();

@@ -147,7 +147,7 @@ mod tests {
           retention    Show and change the rules that remove old versions and images
           audit        Show the vulnerabilities of a release, a lock file or a team
           recall       Find who has a bad version and which releases contain it, and withdraw them
-          sbom         Store and get the lists of contents (SBOMs) of releases
+          sbom         Store and get the SBOMs (software bills of materials) of releases
           docs         Publish and remove the documentation of crates
 
         Mirror other registries:
@@ -156,9 +156,9 @@ mod tests {
 
         Operate a registry:
           cluster      Show and manage the nodes of the cluster
-          events       Show the history of the registry (its audit log)
+          events       Show the audit log of the registry
           webhook      Test webhooks, see how far their receivers are, and send events again
-          backup     * Create, verify and show backups of the history
+          backup     * Create, verify and show backups of the event log
           restore    * Restore a backup to an empty data directory, as the first node of a new cluster
 
         Other commands: smoke, healthcheck, drain, rebuild*, metrics*, openapi*, completions, man

@@ -10,7 +10,7 @@ use url::Url;
 
 use crate::client::{Api, CallerToken, http_client_trusting, parse, status};
 
-pub(super) const ADVICE: &str = "On GitHub, give the job the permission `id-token: write`. Elsewhere, pass its identity token in CRATEKEEPER_TOKEN or CRATEKEEPER_TOKEN_FILE";
+pub(super) const ADVICE: &str = "On GitHub, give the job the permission `id-token: write`. Elsewhere, pass its OIDC token in CRATEKEEPER_TOKEN or CRATEKEEPER_TOKEN_FILE";
 
 #[derive(Deserialize)]
 struct GitHubAnswer {
@@ -33,7 +33,7 @@ pub(super) async fn as_job(api: Api) -> anyhow::Result<Api> {
     };
 
     let requested = request(&service, &password, &api).await;
-    let jwt = requested.context("cannot get the identity token of this job from GitHub")?;
+    let jwt = requested.context("cannot get the OIDC token of this job from GitHub")?;
     let visitor = api.with_token(CallerToken::Missing);
     let exchange = visitor.post(&["trusted_publishing", "tokens"]).body(&IdentityToken { jwt });
     let answer = match exchange.await {
@@ -41,7 +41,7 @@ pub(super) async fn as_job(api: Api) -> anyhow::Result<Api> {
             // The advice about other tokens would mislead.
             let advice = format!(" ({})", CallerToken::Missing.advice(&visitor.index_url()));
             let reason = error.to_string().replace(&advice, "");
-            bail!("the registry rejects the identity token of this job: {reason}");
+            bail!("the registry rejects the OIDC token of this job: {reason}");
         }
         answer => answer?,
     };

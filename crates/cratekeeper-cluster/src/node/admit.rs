@@ -49,7 +49,7 @@ impl Node {
         // The founder must get its own id first. A node that joins before that would also get the id 1.
         let founder = &member.identity.incarnation;
         if !matches!(self.admitted(founder), Ok(Some(_))) {
-            return JoinAnswer::Later("the cluster is being founded".to_owned());
+            return JoinAnswer::Later("the cluster is being bootstrapped".to_owned());
         }
         let admit = InstallationCommand::AdmitNode { incarnation: join.incarnation.clone() };
         if let Err(error) = self.execute_for_the_cluster(admit).await {
@@ -110,6 +110,6 @@ async fn make_learner(
             JoinAnswer::NotLeader(member.leader())
         }
         Ok(Err(error)) => JoinAnswer::Later(error.to_string()),
-        Err(_) => JoinAnswer::Later("no majority responded in time".to_owned()),
+        Err(_) => JoinAnswer::Later("no quorum responded in time".to_owned()),
     }
 }

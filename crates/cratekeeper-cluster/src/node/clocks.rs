@@ -115,7 +115,7 @@ impl Node {
         }
         let newest_ms = self.state.live().head().map_or(0, |head| head.time_ms);
         if time_ms < newest_ms && differ(newest_ms, time_ms) {
-            let what = "the newest event is dated in the future, because a clock was wrong; until that time, all new events get the same date, and no unused files are deleted from the tarball store";
+            let what = "the newest event is dated in the future, because a clock was wrong; until that time, all new events get the same date, and no unused files are deleted from the blob storage";
             wrong.insert(what.to_owned(), (newest_ms - time_ms) / 1000);
         }
         wrong

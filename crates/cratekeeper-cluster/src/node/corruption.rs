@@ -12,8 +12,8 @@ use cratekeeper_base::with_causes;
 
 /// Advice that ends every message about a data directory that a node must not use. It must never cost the last good copy.
 pub(crate) const START_EMPTY: &str = "Do not delete this directory: it may hold the newest data. If `cratekeeper cluster status` on another node shows a healthy \
-     majority, move the directory away and start the node with an empty one; it joins as a new node. Without such a majority, keep all copies and follow \
-     \"Recover from the loss of a majority\" in the documentation, which saves the intact events for `cratekeeper restore`.";
+     quorum, move the directory away and start the node with an empty one; it joins as a new node. Without such a quorum, keep all copies and follow \
+     \"Disaster recovery\" in the documentation, which saves the intact events for `cratekeeper restore`.";
 
 /// File in the data directory that marks it as corrupt. It contains what was found.
 pub(super) const MARK: &str = "DAMAGED";

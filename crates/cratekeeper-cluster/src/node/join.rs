@@ -80,7 +80,7 @@ impl Node {
                     }
                 }
                 None => self.report_waiting(format!(
-                    "a cluster is founded only when every configured peer reports that it belongs to none; {}",
+                    "a cluster is bootstrapped only when every configured peer reports that it belongs to none; {}",
                     there.unclear.join("; ")
                 )),
             }
@@ -222,7 +222,7 @@ impl Node {
                 .raft
                 .initialize(members)
                 .await
-                .map_err(|error| format!("cannot found the cluster: {error}"))?;
+                .map_err(|error| format!("cannot bootstrap the cluster: {error}"))?;
             point!("founding-initialized");
         }
         let look = || self.state.folded(&StreamId::Installation);

@@ -53,7 +53,7 @@ impl fmt::Display for MissingVoters {
         }
         if self.is_majority_lost() {
             f.write_str(
-                ". If their data directories still exist, put them back. Otherwise, follow \"Recover from the loss of a majority\" in the documentation",
+                ". If their data directories still exist, put them back. Otherwise, follow \"Disaster recovery\" in the documentation",
             )?;
         }
         Ok(())

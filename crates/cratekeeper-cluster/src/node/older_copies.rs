@@ -127,7 +127,7 @@ impl Node {
             return Ok(None);
         };
         Progress::decode(&bytes).map(Some).ok_or_else(|| {
-            Problem::Store("the record of this node in the tarball store is corrupt".to_owned())
+            Problem::Store("the record of this node in the blob storage is corrupt".to_owned())
         })
     }
 
@@ -245,7 +245,7 @@ enum Problem {
 
 async fn within_timeout<T>(call: impl Future<Output = Result<T, String>>) -> Result<T, String> {
     let answer = timeout(STORE_TIMEOUT, call).await;
-    answer.unwrap_or_else(|_| Err("the tarball store did not respond in time".to_owned()))
+    answer.unwrap_or_else(|_| Err("the blob storage did not respond in time".to_owned()))
 }
 
 /// Zero for a directory that an older release wrote.

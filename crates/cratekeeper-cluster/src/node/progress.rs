@@ -12,7 +12,7 @@ use crate::node::corruption::START_EMPTY;
 const FORMAT: u32 = 1;
 /// Advice for people who start copies of all machines, for example to try an upgrade.
 const GIVE_COPIES_A_STORE: &str =
-    "To run copies of the nodes in a test network, give them a copy of the tarball store.";
+    "To run copies of the nodes in a test network, give them a copy of the blob storage.";
 
 /// How far a data directory has come, and which process uses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -134,7 +134,7 @@ pub(super) fn in_use(data_dir: &Path, here: &Progress, recorded: &Progress) -> S
     let (directory, node) = (data_dir.display(), here.node);
     if here.is_disowned(recorded) {
         return format!(
-            "the data directory {directory} is a copy, and node {node} is running with the original. Only one of them can use the tarball store. {GIVE_COPIES_A_STORE}"
+            "the data directory {directory} is a copy, and node {node} is running with the original. Only one of them can use the blob storage. {GIVE_COPIES_A_STORE}"
         );
     }
     format!(

@@ -60,14 +60,14 @@ impl Node {
     async fn why_no_writes(self: &Arc<Node>) -> Option<&'static str> {
         let confirming = self.read_index(Confirmation::Now, Instant::now() + CONFIRM_TIMEOUT);
         let (Ok(_), Ok(status)) = tokio::join!(confirming, self.status()) else {
-            return Some("no majority follows the leader");
+            return Some("no quorum follows the leader");
         };
 
         // A voter answers heartbeats even if it cannot write.
         let voters = || status.members.iter().filter(|it| it.role == MemberRole::Voter);
         let writing = voters().filter(|it| it.sequence.is_some() && !it.disk.rejects_entries());
         (voters().any(|it| it.disk.rejects_entries()) && writing.count() <= voters().count() / 2)
-            .then_some("no majority of the voters can write to its disks")
+            .then_some("no quorum of the voters can write to its disks")
     }
 
     /// See `Cluster::alive`. A restart would not make the disk faster.
@@ -159,7 +159,7 @@ impl Node {
         checks.push(check(
             "tarballs",
             store.is_fit_for_reads() || is_waiting,
-            "this node can use its tarball store",
+            "this node can use its blob storage",
             &store.problem().unwrap_or_default(),
         ));
         if caught_up {
@@ -206,7 +206,7 @@ impl Node {
         } else if let Some(delay) = self.host.delays.cause() {
             (false, format!("no leader confirms this node, {UNKNOWN}: {delay}"))
         } else {
-            (false, format!("this node has had no contact with a majority for a while, {UNKNOWN}"))
+            (false, format!("this node has had no contact with a quorum for a while, {UNKNOWN}"))
         };
         Check { name: "tokens", passed, found }
     }
@@ -235,7 +235,7 @@ impl Node {
             return no("no known leader");
         };
         if let Some(missing) = self.missing_voters() {
-            return no(&format!("no contact with a majority: {missing}"));
+            return no(&format!("no contact with a quorum: {missing}"));
         }
         let Some((leader, _)) = member.leader() else {
             return match self.host.delays.cause() {

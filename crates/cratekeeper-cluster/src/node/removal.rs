@@ -182,7 +182,7 @@ impl Node {
         let answering = self.await_majority(member, &voters, deadline).await;
         if answering <= voters.len() / 2 {
             return Err(MembershipError::Refused(format!(
-                "without node {node}, only {answering} of {} voters would respond, which is not a majority; start the other nodes first",
+                "without node {node}, only {answering} of {} voters would respond, which is not a quorum; start the other nodes first",
                 voters.len()
             )));
         }

@@ -70,7 +70,7 @@ async fn found_from_backup(options: NodeOptions) -> Result<RestoreOutcome, Start
     let (Start::Found { cluster, peers, .. }, Some(restore)) = (&options.start, &options.restore)
     else {
         return Err(StartError::Refused(
-            "only a node that founds a cluster can start from a backup: set cluster.start = \"found\"".to_owned(),
+            "only a node that bootstraps a cluster can start from a backup: set cluster.start = \"found\"".to_owned(),
         ));
     };
     if NodeFile::has_node(&options.data_dir)
@@ -313,7 +313,7 @@ fn installation(replay: &mut Replay) -> Result<Installation, StorageError> {
     match replay.stream(&StreamId::Installation)? {
         StreamState::Installation(Some(installation)) => Ok(installation),
         _ => Err(StorageError::Damaged(
-            "the backup ends before the founding of its cluster".to_owned(),
+            "the backup ends before the bootstrap of its cluster".to_owned(),
         )),
     }
 }

@@ -49,14 +49,14 @@ impl StoreUse {
     pub(crate) fn problem(&self) -> Option<String> {
         match self {
             StoreUse::Shared => None,
-            StoreUse::NotCompared => Some(
-                "this node has not compared its tarball store with the leader's yet".to_owned(),
-            ),
+            StoreUse::NotCompared => {
+                Some("this node has not compared its blob storage with the leader's yet".to_owned())
+            }
             StoreUse::Unclear(why) => Some(format!(
-                "this node stores no tarballs until it has compared its tarball store with the leader's: {why}"
+                "this node stores no tarballs until it has compared its blob storage with the leader's: {why}"
             )),
             StoreUse::Different { other } => Some(format!(
-                "this node uses another tarball store than node {other}, so the others would not find what it stores: configure the same store for all nodes. \
+                "this node uses different blob storage than node {other}, so the others would not find what it stores: configure the same store for all nodes. \
                  To move the store, follow \"Move the packages\" in the documentation"
             )),
         }

@@ -169,7 +169,7 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
     ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
         let PeerNetwork { peers, delays, .. } = &self.network;
         if !delays.allows_heartbeat(peers.unanswered_for()) {
-            return Err(withheld("no majority answers this leader"));
+            return Err(withheld("no quorum answers this leader"));
         }
 
         let (mut client, stamp) = self.client(Purpose::Control)?;

@@ -135,7 +135,7 @@ impl<E> From<E> for CallError<E> {
 
 /// No majority confirmed this leader within the deadline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("no majority follows this leader")]
+#[error("no quorum follows this leader")]
 pub(crate) struct NoQuorum;
 
 #[derive(Debug)]

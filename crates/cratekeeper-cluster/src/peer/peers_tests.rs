@@ -76,7 +76,7 @@ async fn a_write_waits_for_every_member_also_in_a_new_term_and_without_a_connect
     peers.begin_term(2, heard, || vec![2]);
     assert_eq!(wait(&peers, 11).await, 0, "the term is the same");
     peers.begin_term(2, Instant::now(), || vec![2]);
-    assert_eq!(wait(&peers, 12).await, 500, "there was no majority");
+    assert_eq!(wait(&peers, 12).await, 500, "there was no quorum");
 }
 
 #[tokio::test(start_paused = true)]
@@ -211,7 +211,7 @@ async fn heartbeats_say_when_no_majority_answers_the_leader() {
     assert!(peers.has_majority(1));
     sleep(Duration::from_millis(100)).await;
     assert!(!peers.has_majority(1));
-    assert!(peers.has_majority(2), "a majority has just elected it");
+    assert!(peers.has_majority(2), "a quorum has just elected it");
     peers.begin_term(1, Instant::now(), || vec![2, 3]);
     assert!(peers.has_majority(1));
 }

@@ -31,7 +31,7 @@ const DELAYED_ROWS_MAX: usize = 600_000;
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError {
     /// From this sequence on, the records are not a valid history.
-    #[error("the history is invalid at sequence {sequence}: {what}")]
+    #[error("the event log is invalid at sequence {sequence}: {what}")]
     Broken { sequence: u64, what: String },
     #[error("cannot write the new database")]
     Storage(#[source] StorageError),

@@ -157,7 +157,7 @@ fn text(key: &[u8]) -> Result<&str, StorageError> {
 }
 
 fn corrupt(cause: impl std::fmt::Display) -> StorageError {
-    StorageError::Damaged(format!("a row about lists of contents: {cause}"))
+    StorageError::Damaged(format!("a row about SBOMs: {cause}"))
 }
 
 #[cfg(test)]

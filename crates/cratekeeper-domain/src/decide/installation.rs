@@ -16,7 +16,7 @@ pub(super) fn decide(
 ) -> Decision<(StreamId, Event)> {
     match command {
         InstallationCommand::Found(_) | InstallationCommand::RaiseFeatureLevel { .. } => {
-            context.only_cluster_can("found a cluster and raise the feature level")?;
+            context.only_cluster_can("bootstrap a cluster and raise the feature level")?;
         }
         // The cluster itself also admits nodes that ask to join, and removes those whose volume was replaced.
         InstallationCommand::AdmitNode { .. } | InstallationCommand::RemoveNode { .. }
@@ -42,7 +42,7 @@ pub(super) fn decide(
         InstallationCommand::AdmitNode { incarnation } => {
             let installation = founded(view)?;
             if !context.is_cluster() && installation.nodes.is_empty() {
-                return conflict("the cluster is still being founded; try again in a moment");
+                return conflict("the cluster is still being bootstrapped; try again in a moment");
             }
             admit(incarnation, installation)
         }
@@ -55,7 +55,7 @@ pub(super) fn decide(
 fn founded(view: &View) -> Result<&Installation, Rejection> {
     match view.installation() {
         Some(installation) => Ok(installation),
-        None => conflict("the cluster is not founded yet"),
+        None => conflict("the cluster is not bootstrapped yet"),
     }
 }
 
@@ -211,7 +211,7 @@ mod tests {
     #[test]
     fn a_cluster_is_founded_once() {
         let mut registry = Registry::with(&[]);
-        assert_snapshot!(registry.ask_itself(admit("a")), @"Conflict: the cluster is not founded yet");
+        assert_snapshot!(registry.ask_itself(admit("a")), @"Conflict: the cluster is not bootstrapped yet");
         assert_snapshot!(registry.ask_itself(found("one")), @r#"
         installation ClusterFounded { cluster: "one", history: "h1" }
         installation FeatureLevelRaised { level: 1 }
@@ -271,9 +271,9 @@ mod tests {
     #[test]
     fn clients_cannot_found_clusters_or_raise_the_level() {
         let mut registry = Registry::with(&[("root", Role::Admin)]);
-        assert_snapshot!(registry.ask("root", found("mine")), @"Forbidden: `root` cannot do this: only the cluster itself can found a cluster and raise the feature level");
+        assert_snapshot!(registry.ask("root", found("mine")), @"Forbidden: `root` cannot do this: only the cluster itself can bootstrap a cluster and raise the feature level");
         let raise = InstallationCommand::RaiseFeatureLevel { level: 2 };
-        assert_snapshot!(registry.ask("root", raise), @"Forbidden: `root` cannot do this: only the cluster itself can found a cluster and raise the feature level");
+        assert_snapshot!(registry.ask("root", raise), @"Forbidden: `root` cannot do this: only the cluster itself can bootstrap a cluster and raise the feature level");
     }
 
     #[test]
@@ -285,7 +285,7 @@ mod tests {
             let said = registry.ask("alice", command);
             assert!(said.starts_with("Forbidden: "), "{said}");
         }
-        assert_snapshot!(registry.ask("root", admit("b")), @"Conflict: the cluster is still being founded; try again in a moment");
+        assert_snapshot!(registry.ask("root", admit("b")), @"Conflict: the cluster is still being bootstrapped; try again in a moment");
         registry.ask_itself(admit("a"));
         assert_snapshot!(registry.ask("root", admit("b")), @r#"installation NodeAdmitted { node: 2, incarnation: "b" }"#);
         assert_snapshot!(registry.ask("root", InstallationCommand::Administer), @"nothing to do");

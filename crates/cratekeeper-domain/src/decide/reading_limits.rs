@@ -33,7 +33,7 @@ pub(super) fn limit(
     let known = limits.get(crates);
     if known.is_none() && limits.values().count() >= READING_LIMITS_MAX {
         return invalid(format!(
-            "there are already {READING_LIMITS_MAX} reading limits; use prefixes such as `secret-*`"
+            "there are already {READING_LIMITS_MAX} read permissions; use prefixes such as `secret-*`"
         ));
     }
     let readers = BTreeSet::from_iter(readers.iter().cloned());

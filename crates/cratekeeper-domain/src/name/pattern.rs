@@ -105,7 +105,7 @@ impl Pattern {
             return Ok(());
         }
         invalid(format!(
-            "invalid pattern `{self}`: reading limits and namespaces do not apply to the files of upstreams. For your own packages, remove the first slash"
+            "invalid pattern `{self}`: read permissions and namespaces do not apply to the files of upstreams. For your own packages, remove the first slash"
         ))
     }
 

@@ -39,7 +39,7 @@ impl Credential {
                 account.must_be_later_job(*issued_at_ms)?;
                 if *expires_at_ms <= now_ms {
                     return unauthenticated(
-                        "the identity token of this job has expired; start the job again",
+                        "the OIDC token of this job has expired; start the job again",
                     );
                 }
                 account.must_accept_jobs(rules, now_ms)?;

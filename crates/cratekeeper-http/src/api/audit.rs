@@ -30,7 +30,7 @@ use crate::request::read_blocking::read_blocking;
 
 /// Audit a release.
 ///
-/// Compares its lists of contents and its direct dependencies with the current advisories. For an index, this covers all platforms. The release is clean only if `gaps` is
+/// Compares its SBOMs and its direct dependencies with the current advisories. For an index, this covers all platforms. The release is clean only if `gaps` is
 /// empty, too.
 #[utoipa::path(
     get, path = "/api/v1/package/audit", operation_id = "audit_release", tag = "packages",
@@ -91,7 +91,7 @@ pub fn of_release<'a>(
     })
 }
 
-/// Audit a list of contents without storing it.
+/// Audit an SBOM without storing it.
 ///
 /// The registry begins to read the advisories of ecosystems that no list has named before. Needs a token.
 #[utoipa::path(

@@ -26,7 +26,7 @@ use crate::limits::{BACKUP_BATCH_BYTES, BACKUP_STREAMS_MAX};
 use crate::request::extractors::Admin;
 use crate::request::query::{number, parameter};
 
-const NO_STORE: &str = "cannot read the tarball store";
+const NO_STORE: &str = "cannot read the blob storage";
 
 /// Limits the number of backups that are read at the same time.
 #[derive(Clone)]
@@ -38,9 +38,9 @@ impl Default for BackupSlots {
     }
 }
 
-/// Get the position of the history.
+/// Get the position of the event log.
 ///
-/// Returns the identity of the history, its newest event on this node, and the chain hash at the sequence number `at`.
+/// Returns the identity of the event log, its newest event on this node, and the chain hash at the sequence number `at`.
 #[utoipa::path(
     get, path = "/api/v1/backup", operation_id = "get_backup_position", tag = "history",
     params(("at" = Option<u64>, Query, description = "Sequence number to return the chain hash for. Default: 0.")),
@@ -70,7 +70,7 @@ pub(crate) async fn position(
     }))
 }
 
-/// Read the raw records of the history.
+/// Read the raw records of the event log.
 ///
 /// Returns the records after `after` up to `until`, as stored. Each follows its length. If the body ends early, it is incomplete.
 #[utoipa::path(
@@ -168,7 +168,7 @@ pub(crate) async fn tarballs(
 
 /// List the metadata files of public packages.
 ///
-/// They contain versions, tags and advisories, which are not in the history. To continue, send the last name as `after`.
+/// They contain versions, tags and advisories, which are not in the event log. To continue, send the last name as `after`.
 #[utoipa::path(
     get, path = "/api/v1/backup/metadata", operation_id = "list_backup_metadata", tag = "history",
     params(("after" = Option<String>, Query, description = "Start after this name. Default: the beginning.")),

@@ -19,7 +19,7 @@ use crate::request::query::parameter;
 
 /// List dismissals.
 ///
-/// With reading limits, you get only your own and those for single packages that you can read. The scope `admin` shows all.
+/// With restricted read permissions, you get only your own and those for single packages that you can read. The scope `admin` shows all.
 #[utoipa::path(
     get, path = "/api/v1/audit/dismissals", operation_id = "list_dismissals", tag = "packages",
     responses((status = 200, description = "The dismissals that have not ended, the oldest first.", body = DismissalList)),

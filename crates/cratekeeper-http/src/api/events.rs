@@ -40,7 +40,7 @@ impl StreamSlots {
     }
 }
 
-/// Read the history.
+/// Read the event log.
 ///
 /// Returns events in order and without gaps. With `accept: text/event-stream`, the response stays open and new events follow as they
 /// happen. Each has its sequence number as `id`, its type as `event` and its JSON as `data`. Comments keep the connection alive. The

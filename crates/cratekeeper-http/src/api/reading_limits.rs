@@ -20,7 +20,7 @@ fn to_api(limit: &ReadingLimit) -> api::ReadingLimit {
     }
 }
 
-/// List reading limits.
+/// List read permissions.
 ///
 /// Needs the scope `admin`.
 #[utoipa::path(
@@ -74,12 +74,12 @@ pub fn check_read_access(app: &App) -> Result<(), Rejection> {
     match app.settings.read_access {
         ReadAccess::Authenticated => Ok(()),
         ReadAccess::Public => Err(Rejection::conflict(
-            "reading limits need `registry.read_access = \"authenticated\"` in the configuration of all nodes, because cargo sends no token otherwise. Nothing was changed",
+            "read permissions need `registry.read_access = \"authenticated\"` in the configuration of all nodes, because cargo sends no token otherwise. Nothing was changed",
         )),
     }
 }
 
-/// Remove a reading limit.
+/// Reset read permissions.
 ///
 /// From then on, the next longest matching pattern decides who can read the packages, or everyone who can read the registry. Needs the scope
 /// `admin`.

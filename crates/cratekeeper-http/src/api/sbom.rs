@@ -50,7 +50,7 @@ pub(crate) struct PlatformParameter {
     platform: Option<String>,
 }
 
-/// Store the list of contents of a release.
+/// Store the SBOM of a release.
 ///
 /// Replaces the publisher's earlier list, but never that of the worker. Only package URLs, source packages and licenses are kept. Needs the right to
 /// publish the release.
@@ -104,7 +104,7 @@ pub(crate) async fn upload(
     Ok(Json(SbomUpload { packages, unchecked, releases: outcomes.collect() }))
 }
 
-/// Get the list of contents of a release.
+/// Get the SBOM of a release.
 ///
 /// Joins the lists of the worker and the publisher, and those of all platforms of an index. Leaves out packages that the caller may not read.
 #[utoipa::path(
@@ -151,7 +151,7 @@ pub fn cyclonedx_of<'a>(
             if lists.worker.is_none() && lists.publisher.is_none() {
                 let which = release.platform.map(|it| format!(" for {it}"));
                 return Err(ApiError::missing(format!(
-                    "`{id}@{version}` has no list of contents{}. `cratekeeper sbom upload` stores one",
+                    "`{id}@{version}` has no SBOM{}. `cratekeeper sbom upload` stores one",
                     which.unwrap_or_default()
                 )));
             }
@@ -275,7 +275,7 @@ pub(crate) async fn store(
     let packages = list.packages();
     let file = compute(move || list.into_stored().map(SpooledFile::in_memory))
         .await?
-        .map_err(|error| ApiError::broken("cannot encode the list of contents", error))?;
+        .map_err(|error| ApiError::broken("cannot encode the SBOM", error))?;
 
     let checksum = file.checksum;
     let publication = Publication {

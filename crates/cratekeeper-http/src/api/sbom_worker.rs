@@ -24,7 +24,7 @@ use crate::request::query::{number, parameter};
 use crate::request::read_blocking::read_blocking;
 use crate::uploads::Uploads;
 
-/// Get the next image without a list of contents.
+/// Get the next image without an SBOM.
 ///
 /// New images come first, then those in use, then the rest, and last those that have failed some time ago. Needs the scope `sbom`.
 #[utoipa::path(

@@ -108,7 +108,7 @@ fn issuers(app: &App) -> Vec<Issuer> {
 
 /// Trust a pipeline.
 ///
-/// From then on, its jobs can act as the account with their identity tokens. The account also becomes an owner of those packages in `crates`
+/// From then on, its jobs can act as the account with their OIDC tokens. The account also becomes an owner of those packages in `crates`
 /// that the caller owns. If there are more than 200, repeat the call. A pipeline can never do more than its creator: callers without the scope
 /// `admin` must name one repository, project or service account, need the scope `change-owners`, and cannot use accounts of others. A new account
 /// must then have the name of the issuer and the source, such as `gitlab.acme.anvils`.
@@ -185,9 +185,9 @@ pub(crate) async fn remove(
     Ok(Json(Acknowledgment::DONE))
 }
 
-/// Explain an identity token.
+/// Explain an OIDC token.
 ///
-/// Shows the claims in the identity token of a job, and which trusted pipeline it matches. Changes nothing. The identity token itself is the
+/// Shows the claims in the OIDC token of a job, and which trusted pipeline it matches. Changes nothing. The OIDC token itself is the
 /// permission for this call.
 #[utoipa::path(
     post, path = "/api/v1/trusts/explain", operation_id = "explain_identity_token", tag = "accounts",
@@ -195,7 +195,7 @@ pub(crate) async fn remove(
     responses(
         (status = 200, description = "The explanation.", body = Explanation),
         (status = 400, description = "The body is not valid JSON."),
-        (status = 401, description = "The identity token is invalid, or its issuer is not configured."),
+        (status = 401, description = "The OIDC token is invalid, or its issuer is not configured."),
     ),
     security(()),
 )]

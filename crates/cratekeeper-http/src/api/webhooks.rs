@@ -191,5 +191,5 @@ fn find<'a>(app: &'a App, name: &str) -> Result<&'a Webhook, ApiError> {
 }
 
 fn unreadable(error: RecordStoreError) -> ApiError {
-    ApiError::disturbed("cannot use the tarball store, which has the positions of webhooks", error)
+    ApiError::disturbed("cannot use the blob storage, which has the positions of webhooks", error)
 }

@@ -23,18 +23,18 @@ use crate::request::job::{NewSession, begin, pin_ids};
 /// Enough for a large workspace.
 const TOKEN_LASTS_MS: u64 = 60 * 60 * 1000;
 
-/// Exchange an identity token.
+/// Exchange an OIDC token.
 ///
 /// Returns a token with which the job can do everything that its pipeline may do, for 60 minutes. Only GitHub's jobs need this, because their
-/// identity tokens expire after a few minutes. Their new token contains the identity token, and its time begins when that was issued. All other jobs can
-/// send their identity token with each request, like any other token. The action `rust-lang/crates-io-auth-action` makes this call.
+/// OIDC tokens expire after a few minutes. Their new token contains the OIDC token, and its time begins when that was issued. All other jobs can
+/// send their OIDC token with each request, like any other token. The action `rust-lang/crates-io-auth-action` makes this call.
 #[utoipa::path(
     post, path = "/api/v1/trusted_publishing/tokens", operation_id = "exchange_token", tag = "accounts",
     request_body = IdentityToken,
     responses(
         (status = 200, description = "The new token.", body = ExchangedToken),
         (status = 400, description = "The body is not valid JSON."),
-        (status = 401, description = "The identity token is invalid, its issuer is not configured, or the job matches no trusted pipeline."),
+        (status = 401, description = "The OIDC token is invalid, its issuer is not configured, or the job matches no trusted pipeline."),
     ),
     security(()),
 )]

@@ -59,7 +59,7 @@ impl From<ExecuteError> for ApiError {
         match error {
             ExecuteError::Rejected(rejection) => rejection.into(),
             ExecuteError::NoLeader => ApiError::unavailable(
-                "the registry cannot accept changes, because a majority of its nodes is unreachable. Nothing was changed; try again in a moment",
+                "the registry cannot accept changes, because its nodes have no quorum. Nothing was changed; try again in a moment",
             ),
             ExecuteError::Delayed(delay) => ApiError::unavailable(format!(
                 "the registry could not accept the change in time, because {delay}. Nothing was changed; try again in a moment"
@@ -127,7 +127,7 @@ impl From<MembershipError> for ApiError {
             MembershipError::Refused(sentence) => ApiError::new(StatusCode::CONFLICT, sentence),
             MembershipError::Rejected(rejection) => rejection.into(),
             MembershipError::NoLeader => ApiError::unavailable(
-                "the cluster has no leader that a majority follows; try again in a moment",
+                "the cluster has no leader that a quorum follows; try again in a moment",
             ),
             MembershipError::Unfinished => ApiError::unavailable(
                 "the membership change did not finish in time and may still be applied; check `cratekeeper cluster status` before you retry",
@@ -140,9 +140,7 @@ impl From<SbomReadError> for ApiError {
     fn from(error: SbomReadError) -> ApiError {
         match error {
             SbomReadError::Store(cause) => cause.into(),
-            SbomReadError::Content(_) => {
-                ApiError::broken("cannot read the list of contents", error)
-            }
+            SbomReadError::Content(_) => ApiError::broken("cannot read the SBOM", error),
         }
     }
 }
@@ -168,13 +166,13 @@ impl From<StoreError> for ApiError {
                 error,
             ),
             StoreError::Unavailable(_) => ApiError::disturbed(
-                "the registry cannot use its tarball store at the moment; try again in a moment",
+                "the registry cannot use its blob storage at the moment; try again in a moment",
                 error,
             ),
             StoreError::NoSpace { is_local: true } => ApiError::no_local_space(),
             StoreError::NoSpace { is_local: false } => ApiError::no_space(),
             StoreError::NotShared(_) => ApiError::disturbed(
-                "this node accepts no tarballs at the moment, because the other nodes may use another tarball store. Nothing was changed; try again in a moment, or contact the registry's administrator",
+                "this node accepts no tarballs at the moment, because the other nodes may use different blob storage. Nothing was changed; try again in a moment, or contact the registry's administrator",
                 error,
             ),
         }

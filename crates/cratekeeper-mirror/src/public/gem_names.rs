@@ -29,7 +29,7 @@ const WAIT_MAX: Duration = Duration::from_secs(25);
 /// Maximum wait for the store if this node has older names.
 const PATIENCE: Duration = Duration::from_secs(2);
 const TICK: Duration = Duration::from_millis(250);
-const NO_RECORD: &str = "the leader has not read it yet, or the tarball store does not answer";
+const NO_RECORD: &str = "the leader has not read it yet, or the blob storage does not answer";
 
 pub struct GemNames {
     prober: Arc<Prober>,

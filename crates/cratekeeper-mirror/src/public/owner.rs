@@ -10,7 +10,8 @@ use tokio::time::Instant;
 use crate::failure::MirrorFailure;
 
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(3);
-const NO_MAJORITY: &str = "a majority of this registry's nodes is unreachable, so this node cannot tell whether the name is private";
+const NO_MAJORITY: &str =
+    "this registry has no quorum, so this node cannot tell whether the name is private";
 const NO_NAMESPACES: &str = "publishers could still take the names of public packages. An administrator must run `cratekeeper namespace require`";
 
 /// Returns whether a name belongs to a public registry, as far as this node knows. Hidden packages count, too.

@@ -94,7 +94,7 @@ pub(super) struct VerifyArguments {
     /// Compare only the sizes of packages in the backup, instead of reading all of them.
     #[arg(long)]
     quick: bool,
-    /// Configuration file of a node, for its tarball store and S3 connection.
+    /// Configuration file of a node, for its blob storage and S3 connection.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     #[command(flatten)]

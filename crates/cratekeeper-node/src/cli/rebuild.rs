@@ -28,7 +28,7 @@ pub(super) async fn run(arguments: RebuildArguments, output: Output) -> anyhow::
     let verify = arguments.verify;
     let rebuilt = spawn_blocking(move || rebuild(&arguments))
         .await
-        .context("cannot replay the history")??;
+        .context("cannot replay the event log")??;
     match output {
         Output::Json => print::json(&json!({
             "events": rebuilt.events,
@@ -39,7 +39,7 @@ pub(super) async fn run(arguments: RebuildArguments, output: Output) -> anyhow::
     }
     if verify && !rebuilt.differences.is_empty() {
         bail!(
-            "{} entries differ from the history. Run `cratekeeper rebuild` without --verify to replace them",
+            "{} entries differ from the event log. Run `cratekeeper rebuild` without --verify to replace them",
             rebuilt.differences.len()
         );
     }
@@ -70,6 +70,6 @@ fn text(rebuilt: &RebuildOutcome) {
         print::line(format!("and {more} more"));
     }
     if rebuilt.differences.is_empty() {
-        print::line("all derived data matches the history");
+        print::line("all derived data matches the event log");
     }
 }

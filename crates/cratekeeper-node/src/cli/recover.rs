@@ -43,7 +43,7 @@ pub(super) async fn run(arguments: RecoverArguments, output: Output) -> anyhow::
     std::fs::remove_file(&file).with_context(|| format!("cannot delete {}", file.display()))?;
     asked?;
     print::note(format!(
-        "new token of {} with every scope, recorded in the history; it is not shown again:",
+        "new token of {} with every scope, recorded in the audit log; it is not shown again:",
         arguments.login
     ));
     let answer = json!({ "login": arguments.login, "token": token.as_str() });

@@ -36,7 +36,7 @@ pub(crate) fn commented() -> String {
         .collect();
     let mut text = format!(
         "# Configuration of a Cratekeeper node: every key, commented out, with its default if it has one.\n\
-         # Required: {}, and the tarball store. With more than one node, also the certificates under [peer].\n\
+         # Required: {}, and the blob storage. With more than one node, also the certificates under [peer].\n\
          # Environment variables override the keys of this file: http.listen is CRATEKEEPER_HTTP__LISTEN.\n\
          # `cratekeeper config check` validates this file.\n",
         required.join(", ")

@@ -19,7 +19,7 @@ pub(super) fn start(directory: &Directory, node_url: &str) {
     let url = node_url.to_owned();
     tokio::spawn(async move {
         if let Err(error) = run(&folder, &admin_token, &url).await {
-            terminal::note(format!("images get no lists of contents: {error:#}"));
+            terminal::note(format!("images get no SBOMs: {error:#}"));
         }
     });
 }

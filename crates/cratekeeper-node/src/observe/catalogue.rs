@@ -85,7 +85,7 @@ const IMAGES: &str = "where container images are enabled";
 const OBJECTS: &str = "from feature level 8 on";
 const PACKAGES: &str = "where `packages.formats` enables some";
 const PROVIDER: &str = "where people sign in with a provider";
-const ISSUERS: &str = "where issuers of identity tokens are configured";
+const ISSUERS: &str = "where issuers of OIDC tokens are configured";
 const OSV: &str = "where `policy.osv` is set";
 const ADVISORIES: &str = "on nodes that have read advisories as the leader";
 
@@ -118,7 +118,7 @@ pub(crate) const CATALOGUE: &[(&str, &[Metric])] = &[
     ("Raft", RAFT),
     ("Snapshots", SNAPSHOTS),
     ("Storage", STORAGE),
-    ("Tarball store", TARBALLS),
+    ("Blob storage", TARBALLS),
     ("Mirrors", MIRRORS),
     ("Operation", OPERATION),
     ("The process", PROCESS),
@@ -215,7 +215,7 @@ const REGISTRY: &[Metric] = &[
     counter(
         "cratekeeper_readmes_total",
         &["outcome"],
-        "Readmes and other contents for the pages of packages and images: `cached`, `read` (from the tarball store), `late` (the page was sent without them), `failed`.",
+        "Readmes and other contents for the pages of packages and images: `cached`, `read` (from the blob storage), `late` (the page was sent without them), `failed`.",
     ),
     counter(
         "cratekeeper_token_checks_total",
@@ -242,7 +242,7 @@ const REGISTRY: &[Metric] = &[
     counter(
         "cratekeeper_identity_tokens_total",
         &["issuer", "outcome"],
-        "Identity tokens of jobs: `accepted`, `invalid`, `unavailable` (the issuer's keys could not be read). An accepted token counts once per node.",
+        "OIDC tokens of jobs: `accepted`, `invalid`, `unavailable` (the issuer's keys could not be read). An accepted token counts once per node.",
     )
     .only(ISSUERS),
     gauge(
@@ -320,7 +320,7 @@ const RAFT: &[Metric] = &[
     gauge(
         "cratekeeper_raft_quorum_ack_age_seconds",
         &[],
-        "Time since a majority last confirmed this leader.",
+        "Time since a quorum last confirmed this leader.",
     )
     .only(LEADER),
     gauge(
@@ -473,13 +473,13 @@ const TARBALLS: &[Metric] = &[
     counter(
         "cratekeeper_tarball_store_requests_total",
         &["store", "operation", "outcome"],
-        "Requests to the tarball store: `ok`, `absent`, `corrupt`, `unavailable`. The label `store` is `s3` or `disk`.",
+        "Requests to the blob storage: `ok`, `absent`, `corrupt`, `unavailable`. The label `store` is `s3` or `disk`.",
     ),
     histogram(
         SECONDS,
         "cratekeeper_tarball_store_request_duration_seconds",
         &["store", "operation"],
-        "Duration of a request to the tarball store. For `get`, the time until the first bytes.",
+        "Duration of a request to the blob storage. For `get`, the time until the first bytes.",
     ),
     counter(
         "cratekeeper_tarball_store_written_bytes_total",
@@ -552,7 +552,7 @@ const TARBALLS: &[Metric] = &[
     gauge(
         "cratekeeper_image_last_sweep_timestamp_seconds",
         &[],
-        "Time of the last successful sweep, which deletes unused objects of all formats, in seconds since 1970. 0 on nodes that have not been the leader since their start.",
+        "Time of the last successful garbage collection, which deletes unused objects of all formats, in seconds since 1970. 0 on nodes that have not been the leader since their start.",
     )
     .only(OBJECTS),
     counter(

@@ -79,7 +79,7 @@ pub(crate) async fn open_store(settings: &TarballSettings) -> anyhow::Result<Sto
         TarballSettings::Disk(directory) => Ok(Store::disk(directory.clone()).await),
         TarballSettings::S3(options) => Store::s3(options.clone()).await,
     };
-    store.context("open the tarball store")
+    store.context("open the blob storage")
 }
 
 pub(crate) fn node_options(

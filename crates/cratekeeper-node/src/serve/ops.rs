@@ -88,8 +88,8 @@ async fn readyz_write(State(ops): State<Ops>, Query(query): Query<ProbeQuery>) -
         name: "uploads",
         passed: problem.is_none(),
         found: match problem {
-            None => "the tarball store accepts uploads".to_owned(),
-            Some(why) => format!("the tarball store accepts no uploads: {why}"),
+            None => "the blob storage accepts uploads".to_owned(),
+            Some(why) => format!("the blob storage accepts no uploads: {why}"),
         },
     };
     if readiness.write_ready && !uploads.passed {

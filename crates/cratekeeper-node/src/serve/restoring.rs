@@ -122,7 +122,7 @@ pub(crate) fn founding_admin(settings: &Settings) -> anyhow::Result<Login> {
         StartSettings::Found { admin, .. } => Ok(admin.clone()),
         StartSettings::Join { .. } => {
             bail!(
-                "invalid start \"join\": expected \"found\", because only a node that founds a cluster can start from a backup. Correct cluster.start."
+                "invalid start \"join\": expected \"found\", because only a node that bootstraps a cluster can start from a backup. Correct cluster.start."
             )
         }
     }

@@ -58,7 +58,7 @@ impl StoreOwnership for TarballStore {
             let cluster = &owner.cluster;
             if read(&holder).cluster == *cluster {
                 return Err(StoreProblem::Refused(format!(
-                    "{} belongs to the cluster `{cluster}`, which was founded earlier with another data directory. If that directory still exists, put it back. If other nodes of the cluster are alive, let this one join them. If all are lost, restore a backup (`cratekeeper restore`, or cluster.restore_from). To found a new registry instead, give it an empty store",
+                    "{} belongs to the cluster `{cluster}`, which was bootstrapped earlier with another data directory. If that directory still exists, put it back. If other nodes of the cluster are alive, let this one join them. If all are lost, restore a backup (`cratekeeper restore`, or cluster.restore_from). To found a new registry instead, give it an empty store",
                     store.describe()
                 )));
             }
@@ -231,7 +231,7 @@ fn may_take_over(
 
 fn unclaimed(store: &Store, cluster: &str) -> StoreProblem {
     StoreProblem::Unclaimed(format!(
-        "{} is not the tarball store of the cluster `{cluster}`: it has no file CLUSTER. Is the share mounted? All nodes need one store, in S3 or in a directory that they share. If you moved the tarballs there, copy the file CLUSTER too",
+        "{} is not the blob storage of the cluster `{cluster}`: it has no file CLUSTER. Is the share mounted? All nodes need one store, in S3 or in a directory that they share. If you moved the tarballs there, copy the file CLUSTER too",
         store.describe()
     ))
 }

@@ -152,7 +152,7 @@ impl ClusterPage {
             },
             ClusterHealth::NoMajority => html! {
                 div.notice.bad {
-                    p { strong { "No majority. " } "This page shows the last known state." }
+                    p { strong { "No quorum. " } "This page shows the last known state." }
                     ul { @for finding in &self.findings { li { (sentence(finding)) } } }
                     (recovery())
                 }
@@ -275,7 +275,7 @@ fn recovery() -> Markup {
             }
             li { "Start this node. Then start all other nodes with empty data directories. They join automatically." }
         }
-        p { "Your paths may differ. On Kubernetes, follow “Recover from the loss of a majority” in the documentation." }
+        p { "Your paths may differ. On Kubernetes, follow “Disaster recovery” in the documentation." }
     }
 }
 

@@ -12,7 +12,7 @@ pub enum ClusterState {
 
 impl ClusterState {
     pub fn without_majority() -> ClusterState {
-        ClusterState::Failure("No majority".to_owned())
+        ClusterState::Failure("No quorum".to_owned())
     }
 
     pub(crate) fn words(&self) -> &str {

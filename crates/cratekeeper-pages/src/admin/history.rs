@@ -49,7 +49,7 @@ impl HistoryPage<'_> {
         let days = shown
             .chunk_by(|one, next| one.recorded.time_ms / DAY_MS == next.recorded.time_ms / DAY_MS);
         let content = html! {
-            h1 { "History" }
+            h1 { "Audit log" }
             (self.filter.periods(frame.now_ms))
             (self.filter.form())
             @if !shown.is_empty() {
@@ -63,7 +63,7 @@ impl HistoryPage<'_> {
             (self.neighbors.render("Newest events", older))
             p.muted { "Days and times are in UTC. " a href=(self.download) { "Download as JSON Lines" } " (all matching events, oldest first)" }
         };
-        frame.document("History", &content)
+        frame.document("Audit log", &content)
     }
 }
 

@@ -32,7 +32,7 @@ impl LimitsPage<'_> {
         let columns = ["Packages", "Readers", "Change"];
         let rows = html! { @for limit in self.limits { (row(limit)) } };
         let content = html! {
-            h1 { "Reading limits" }
+            h1 { "Read permissions" }
             (AccessTab::Limits.render())
             @if !frame.members_only {
                 p.notice {
@@ -49,13 +49,13 @@ impl LimitsPage<'_> {
                     @if let Some(crates) = self.removed { (notice(&html! { "The limit of " strong { (crates) } " is removed." }, None)) }
                     (self.refused.reason("open"))
                     @if self.limits.is_empty() { p.muted { "There are no limits. Everyone who can read this registry sees all packages." } }
-                    @else { form method="post" { (form_name("open")) (table("Reading limits", &columns, &rows)) } }
+                    @else { form method="post" { (form_name("open")) (table("Read permissions", &columns, &rows)) } }
                     (self.neighbors.render("Previous", "Next"))
                 }
                 @if frame.members_only { section.card { h2 { "Limit the readers" } (self.addition()) } }
             }
         };
-        frame.document("Reading limits", &content)
+        frame.document("Read permissions", &content)
     }
 
     fn addition(&self) -> Markup {

@@ -182,7 +182,7 @@ impl<'a> Rights<'a> {
         };
         let noun = package.id.format().noun();
         if access.hides(&package.id, &package.owners, Some(account)) {
-            return Err(format!("a reading limit hides the {noun}"));
+            return Err(format!("read permissions hide the {noun}"));
         }
         if scope == Scope::Read {
             return Ok(self.reads_as(package));
@@ -211,7 +211,7 @@ impl<'a> Rights<'a> {
 
     fn reads_as(&self, package: &PackageOwnership) -> String {
         let Some(limit) = self.access.limit_of(&package.id) else {
-            return "no reading limit applies".to_owned();
+            return "reading is not restricted".to_owned();
         };
         match self.found_in(&limit.readers) {
             Some(Owner::Account(_)) => format!("reader of {}", limit.crates),
@@ -266,7 +266,7 @@ mod tests {
         let krate = anvils(&["alice", "team:platform"]);
         let bob = samples::account("bob", Role::Publisher, &[]);
         insta::assert_snapshot!(explain(&bob, &access, &krate), @r"
-        can read anvils: no reading limit applies
+        can read anvils: reading is not restricted
         can publish anvils: role publisher, member of team:platform, which owns the crate
         can yank anvils: role publisher, member of team:platform, which owns the crate
         can change the settings of anvils: role publisher, member of team:platform, which owns the crate
@@ -321,7 +321,7 @@ mod tests {
         assert!(rights.contains("cannot publish anvils: role reader"));
         let carol = samples::account("carol", Role::Publisher, &[]);
         let rights = explain(&carol, &access, &krate);
-        assert!(rights.contains("cannot read anvils: a reading limit hides the crate"));
+        assert!(rights.contains("cannot read anvils: read permissions hide the crate"));
         let alice = Account { disabled: true, ..samples::account("alice", Role::Publisher, &[]) };
         let rights = explain(&alice, &access, &krate);
         assert_eq!(rights.matches("the account `alice` is disabled").count(), 4);

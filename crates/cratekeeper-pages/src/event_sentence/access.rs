@@ -43,7 +43,7 @@ pub(super) fn of_access(event: &AccessEvent, author: Option<&Login>) -> Markup {
             html! { (by) " limited the readers of " (crates) " to " (first_owners(readers, READERS_NAMED_MAX)) }
         }
         AccessEvent::ReadingOpened { crates } => {
-            html! { (by) " removed the reading limit of " (crates) }
+            html! { (by) " reset the read permissions of " (crates) }
         }
         AccessEvent::NamespaceClaimed { pattern, owner } => match owner {
             NameOwner::Team(team) => {
@@ -146,7 +146,7 @@ mod tests {
         alice removed the pipeline 0303030303030303
         alice limited the readers of secret-* to bob
         alice hid secret-* from everyone except owners
-        alice removed the reading limit of secret-*
+        alice reset the read permissions of secret-*
         alice gave new packages named secret-* to the team platform
         alice let everyone who may publish create packages named secret-*
         alice left the names secret-* to a public registry

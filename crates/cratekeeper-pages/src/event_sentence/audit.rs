@@ -12,7 +12,7 @@ pub(super) fn of_sbom(event: &SbomEvent, author: Option<&Login>, package: &Marku
     let release = html! { (package) " " (short_release(event.release())) };
     match event {
         SbomEvent::Stored { list, .. } => html! {
-            (by(author)) " stored a list of contents with " (counted(list.packages, "package")) " for " (release)
+            (by(author)) " stored an SBOM with " (counted(list.packages, "package")) " for " (release)
         },
         SbomEvent::Failed { reason, .. } => html! {
             (by(author)) " could not list the contents of " (release) ": " (reason)

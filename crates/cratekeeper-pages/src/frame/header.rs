@@ -26,7 +26,7 @@ const PROBLEMS: Place = Place {
     parts: &["/admin/problems", "/me/problems", "/recall"],
 };
 const ADMINISTRATION: [Place; 2] = [
-    Place { name: "History", address: "/admin/history", parts: &[] },
+    Place { name: "Audit log", address: "/admin/history", parts: &[] },
     Place {
         name: "Accounts",
         address: "/admin/accounts",

@@ -62,7 +62,7 @@ impl ContentsPage {
                 @if !self.platforms.is_empty() { (self.platforms()) }
                 @if self.head.block.is_none() { div.card { (self.pull_command(frame)) } }
                 @match self.shown.contents.as_deref() {
-                    None => { p.notice { "The tarball store is slow at the moment. Reload the page to see what the image contains." } }
+                    None => { p.notice { "The blob storage is slow at the moment. Reload the page to see what the image contains." } }
                     Some(contents) => {
                         (settings(contents))
                         (self.layers(contents))

@@ -148,7 +148,7 @@ impl ConfirmWithdrawalPage<'_> {
                     label {
                         b { "Reason" }
                         input name="reason" value=(self.reason) maxlength=(REASON_CHARS_MAX) required autocomplete="off";
-                        small { "Clients and the history show it, for example the number of your incident." }
+                        small { "Clients and the audit log show it, for example the number of your incident." }
                     }
                 }
                 @if self.remedy == Block {

@@ -28,7 +28,7 @@ impl SettingsPage<'_> {
             }
             @if !frame.administers() { p.muted { "Administrators can change this." } }
             @else if frame.members_only { (self.new_limit()) }
-            @else { p { a href="/admin/limits" { "All reading limits" } } }
+            @else { p { a href="/admin/limits" { "All read permissions" } } }
         }
     }
 
@@ -60,7 +60,7 @@ impl SettingsPage<'_> {
                     &html! { form method="post" { (form_name("open")) button.danger { "Let everyone see it" } } },
                 ))
             }
-            p { a href="/admin/limits" { "All reading limits" } }
+            p { a href="/admin/limits" { "All read permissions" } }
         }
     }
 }

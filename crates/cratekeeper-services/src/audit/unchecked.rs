@@ -50,7 +50,7 @@ pub(super) fn name_unchecked(
         let subject = plural(nameless, "entry was", "entries were");
         report
             .notes
-            .push(format!("{subject} not checked, and the list has no name that can be shown."));
+            .push(format!("{subject} not checked, and the SBOM has no name that can be shown."));
     }
     Ok(nameless > 0 || !names.is_empty())
 }
@@ -70,7 +70,7 @@ fn explain(doubt: Doubt) -> &'static str {
             "Only a scan of the program shows Go's standard library, which this file omits"
         }
         Doubt::EmptyFile => "Lock files without dependencies",
-        Doubt::OldList => "Names are missing in lists from this release of the CLI",
+        Doubt::OldList => "Names are missing in SBOMs from this release of the CLI",
         Doubt::UncheckedFile => "Files that are empty, or largely unchecked",
     }
 }

@@ -46,7 +46,7 @@ impl Issuers {
         }
         let Some(url) = unverified_issuer(token) else {
             return Err(IdentityFault::Invalid(
-                "cannot verify the identity token: it does not name its issuer".to_owned(),
+                "cannot verify the OIDC token: it does not name its issuer".to_owned(),
             ));
         };
         let mut issuers = self.by_name.iter();
@@ -93,6 +93,6 @@ fn measure_keys(name: &str, issuer: &Issuer) {
 fn unknown_issuer(url: &str) -> IdentityFault {
     let shown: String = url.chars().take(100).collect();
     IdentityFault::Invalid(format!(
-        "cannot accept identity tokens of {shown:?}: this issuer is not configured; ask an administrator to add it as `[issuer.NAME]`"
+        "cannot accept OIDC tokens of {shown:?}: this issuer is not configured; ask an administrator to add it as `[issuer.NAME]`"
     ))
 }

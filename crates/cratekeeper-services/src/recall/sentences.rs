@@ -59,7 +59,7 @@ pub(super) enum Warning {
 impl From<Warning> for RecallWarning {
     fn from(warning: Warning) -> RecallWarning {
         let (kind, text) = match warning {
-            Warning::NoMajority => ("no_majority", "This node has no contact with a majority, so the newest releases may be missing.".into()),
+            Warning::NoMajority => ("no_majority", "This node has no contact with a quorum, so the newest releases may be missing.".into()),
             Warning::UnknownVersions(names) => ("unknown_version", format!(
                 "This registry does not know {}. Check the spelling: public packages look like `npm/debug@4.4.2`, and your own like `npm:@acme/ui@1.0.0`.",
                 some_of(&names)
@@ -96,7 +96,7 @@ impl From<Warning> for RecallWarning {
                 some_of(&names)
             )),
             Warning::UnrecordedUse(names) => ("unrecorded_use", format!(
-                "The history has a download of {} that no record has. It is not known by whom.",
+                "The audit log has a download of {} that no record has. It is not known by whom.",
                 some_of(&names)
             )),
             Warning::EveryoneReads => ("everyone_reads", "Some clients have downloaded without a name: with an old token, or with none. While everyone may read, cargo, Maven and containerd send none.".into()),
@@ -113,7 +113,7 @@ impl From<Warning> for RecallWarning {
             Warning::UnreadLists(count) => ("unread_lists", format!("This node has not read {} of contents, so releases may be missing. Ask again in a minute.", counted(count, "list"))),
             Warning::UnreadDependencies => ("unread_lists", "Direct dependencies were examined only for the releases that this node knows to be in use. Older or very new ones can depend on malware, too.".into()),
             Warning::Guesses(ids) => ("only_lists", format!("Lists of {} have guessed names, such as the groups of JARs, so a recall can miss these entries. `cratekeeper audit` names them.", some_of(&ids))),
-            Warning::OnlyLists => ("only_lists", "Releases without a list of contents can also be affected, and so can everything that `cratekeeper audit` reports as not checked.".into()),
+            Warning::OnlyLists => ("only_lists", "Releases without an SBOM can also be affected, and so can everything that `cratekeeper audit` reports as not checked.".into()),
             Warning::Advisories(gap) => ("no_advisories", gap.to_string()),
             Warning::TooManyVersions => ("too_many", "These advisories affect too many versions for one answer, so some are left out. Ask about fewer advisories.".into()),
         };
@@ -159,9 +159,7 @@ pub(super) fn reason(
     };
     match finding.reason {
         Reason::Recalled => ("recalled", "the recall is about this release".into()),
-        Reason::Listed => {
-            ("listed", format!("its list of contents names {}", through.unwrap_or("it")))
-        }
+        Reason::Listed => ("listed", format!("its SBOM names {}", through.unwrap_or("it"))),
         Reason::SameDay => ("same_day", format!("{who} {had} on the same day")),
         Reason::Earlier(1) => {
             ("earlier", format!("{who} {had} a day earlier, and no other version since"))
@@ -218,10 +216,10 @@ pub(super) fn about_version(
         return if about.malware {
             format!("{name} reports malware in {components}.")
         } else if about.known {
-            format!("{name} affects {components} in lists of contents.")
+            format!("{name} affects {components} in SBOMs.")
         } else {
             format!(
-                "No list of contents names a version that {name} is known to affect. Check the ID; new advisories can take hours."
+                "No SBOM names a version that {name} is known to affect. Check the ID; new advisories can take hours."
             )
         };
     }
@@ -239,7 +237,7 @@ pub(super) fn about_version(
     } else if target.is_own {
         format!("{name} was not published here.")
     } else if !target.about.known && !components.is_empty() {
-        format!("{name} is in a list of contents.")
+        format!("{name} is in an SBOM.")
     } else if about.version.is_none() {
         format!("{name} is a mirrored package.")
     } else {
@@ -263,7 +261,7 @@ pub(super) fn about_version(
         // The history never has the downloads of changing files.
         None if about.used && !is_published && !target.format.facts().mirrors_paths => {
             sentences.push(
-                "The history has no download of it, so it may have come from elsewhere.".into(),
+                "The audit log has no download of it, so it may have come from elsewhere.".into(),
             );
         }
         None => {}

@@ -134,7 +134,7 @@ fn lines(
                 read_blocking(&app, move |app| search.json_lines(&app.cluster, after, end)).await;
             lines.map(|lines| Some((lines, end))).map_err(|error| {
                 tracing::error!(?error, after, "a download of the history failed");
-                io::Error::other("cannot read the history")
+                io::Error::other("cannot read the event log")
             })
         }
     })

@@ -74,7 +74,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Fewer than a majority of the voters respond
+          summary: Fewer than a quorum of the voters respond
           description: "Only {{ $value }} voters of {{ $labels.job }} {{ $labels.namespace }} respond. Nothing can be published, and builds fail if they need a token."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-insufficient-voters.md
       - alert: CratekeeperNoSpareVoter
@@ -87,7 +87,7 @@ groups:
           severity: warning
         annotations:
           summary: One more failure stops publishing
-          description: "Only {{ $value }} voters of {{ $labels.job }} {{ $labels.namespace }} respond, which is the smallest possible majority."
+          description: "Only {{ $value }} voters of {{ $labels.job }} {{ $labels.namespace }} respond, which is the smallest possible quorum."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-no-spare-voter.md
       - alert: CratekeeperMembershipMismatch
         expr: |
@@ -145,8 +145,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The leader has no contact with a majority
-          description: "The leader {{ $labels.instance }} {{ $labels.pod }} had its last contact with a majority {{ $value | humanizeDuration }} ago, so it cannot accept changes."
+          summary: The leader has no contact with a quorum
+          description: "The leader {{ $labels.instance }} {{ $labels.pod }} had its last contact with a quorum {{ $value | humanizeDuration }} ago, so it cannot accept changes."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-no-recent-quorum-ack.md
       - alert: CratekeeperPeerDisconnected
         expr: cratekeeper_raft_peer_connected == 0
@@ -270,8 +270,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Requests to the tarball store fail
-          description: "{{ $value | humanizePercentage }} of the requests of {{ $labels.job }} {{ $labels.namespace }} to the tarball store fail. Publishes fail, and so do downloads of files that are not cached."
+          summary: Requests to the blob storage fail
+          description: "{{ $value | humanizePercentage }} of the requests of {{ $labels.job }} {{ $labels.namespace }} to the blob storage fail. Publishes fail, and so do downloads of files that are not cached."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-tarball-store-errors.md
       - alert: CratekeeperTarballDamaged
         expr: |
@@ -282,7 +282,7 @@ groups:
           severity: critical
         annotations:
           summary: A published tarball is missing or corrupt
-          description: "The tarball store of {{ $labels.job }} {{ $labels.namespace }} has lost or changed a published tarball."
+          description: "The blob storage of {{ $labels.job }} {{ $labels.namespace }} has lost or changed a published tarball."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-tarball-damaged.md
       - alert: CratekeeperHistoryConflict
         expr: sum by (namespace, job) (increase(cratekeeper_log_checks_total{outcome="conflict"}[1h])) > 0
@@ -300,7 +300,7 @@ groups:
           severity: warning
         annotations:
           summary: Unused files are not deleted
-          description: "{{ $labels.job }} {{ $labels.namespace }} has not deleted unused files of images, packages and documentation for 3 days, so its tarball store grows."
+          description: "{{ $labels.job }} {{ $labels.namespace }} has not deleted unused files of images, packages and documentation for 3 days, so its blob storage grows."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-image-sweep-too-old.md
       # Runs pause for a week after a gap in the downloads, which includes the first week of a registry.
       - alert: CratekeeperRetentionNotRunning
@@ -459,7 +459,7 @@ groups:
           severity: warning
         annotations:
           summary: CI jobs fail because the keys of their issuer are unavailable
-          description: "{{ $labels.instance }} {{ $labels.pod }} receives identity tokens of the issuer `{{ $labels.issuer }}`, but has not read its keys for an hour. It rejects these jobs with 503."
+          description: "{{ $labels.instance }} {{ $labels.pod }} receives OIDC tokens of the issuer `{{ $labels.issuer }}`, but has not read its keys for an hour. It rejects these jobs with 503."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-issuer-unreachable.md
       - alert: CratekeeperWebhookStuck
         expr: max by (namespace, job, webhook) (cratekeeper_webhook_oldest_event_seconds) > 3600

@@ -84,7 +84,7 @@ async fn refuse_mirror(old: &OldRegistry) -> anyhow::Result<()> {
         }
     }
     bail!(
-        "this registry also has the crates of crates.io. Name the one that contains only your own. If there is none, write their names to a file, and add `--names FILE`. `docs/mirror.md` shows how to replace a mirror"
+        "this registry also has the crates of crates.io. Name the one that contains only your own. If there is none, write their names to a file, and add `--names FILE`. `docs/cargo/mirror.md` shows how to replace a mirror"
     )
 }
 

@@ -60,7 +60,7 @@ pub(super) fn find_tarballs(folder: &Path) -> anyhow::Result<(Catalog, ReadFailu
     let place = folder.canonicalize();
     ensure!(
         !place.is_ok_and(|place| is_public(&place)),
-        "{} contains crates of crates.io. `docs/mirror.md` shows how to mirror them",
+        "{} contains crates of crates.io. `docs/cargo/mirror.md` shows how to mirror them",
         folder.display()
     );
     let (mut found, mut unread) = (Vec::new(), ReadFailures::new());

@@ -61,7 +61,7 @@ impl OldRegistry {
             let index_url = upstream.lock_source();
             ensure!(
                 index_url != format!("registry+{CRATES_IO}"),
-                "crates.io is too large to import. `docs/mirror.md` shows how to mirror it"
+                "crates.io is too large to import. `docs/cargo/mirror.md` shows how to mirror it"
             );
             let checked = upstream.check().await;
             checked.map_err(|fault| unreachable(fault, source))?;

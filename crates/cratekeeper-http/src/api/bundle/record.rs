@@ -113,7 +113,7 @@ async fn stored_versions(
 /// Needs the scope `admin`.
 #[utoipa::path(
     get, path = "/api/v1/upstreams/{upstream}/bundle/record", operation_id = "get_bundle_record", tag = "mirrors",
-    params(UpstreamPath, ("name" = String, Query, description = "A name from the list of contents, such as `advisories`.")),
+    params(UpstreamPath, ("name" = String, Query, description = "A name from the bundle's table of contents, such as `advisories`.")),
     responses(
         (status = 200, description = "The record. Only another registry can read it.", content_type = "application/octet-stream"),
         (status = 400, description = "The name is missing."),

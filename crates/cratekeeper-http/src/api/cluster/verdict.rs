@@ -68,7 +68,7 @@ fn without_majority(missing: Option<String>, members_only: bool) -> Verdict {
     };
     let missing = missing.map(|missing| format!("{missing}."));
     let known = [
-        "This node cannot reach a majority of the voters, so nothing can be published or changed.",
+        "This node cannot reach a quorum of the voters, so nothing can be published or changed.",
         builds,
     ];
     let advice = "Start the stopped nodes, or repair the network between them.";
@@ -247,7 +247,7 @@ mod tests {
     fn without_a_majority_the_missing_voters_are_named() {
         let missing = "2 of 3 voters do not answer: `node-1`, `node-3`".to_owned();
         insta::assert_snapshot!(without_majority(Some(missing), false).findings.join("\n"), @r"
-        This node cannot reach a majority of the voters, so nothing can be published or changed.
+        This node cannot reach a quorum of the voters, so nothing can be published or changed.
         Builds without a token continue to work.
         2 of 3 voters do not answer: `node-1`, `node-3`.
         Start the stopped nodes, or repair the network between them.

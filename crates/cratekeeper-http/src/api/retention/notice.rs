@@ -12,7 +12,7 @@ use crate::error::ApiError;
 use crate::request::read_blocking::read_blocking;
 
 const CACHES: &str = "the registry does not see builds that get a version from a cache without asking. Choose an `unused` that is longer than your caches last";
-const PODS: &str = "running pods pull nothing, so their images look unused. `keep` also holds the images that were pulled last. To protect all running images, send `HEAD` for them every day, as the CronJob in docs/clean-up.md does";
+const PODS: &str = "running pods pull nothing, so their images look unused. `keep` also holds the images that were pulled last. To protect all running images, send `HEAD` for them every day, as the CronJob in docs/operate/retention.md does";
 const CHARTS: &str = "a Helm chart does not keep the images that it names. Give them a tag that no rule matches, or use `cratekeeper package keep`";
 const SCANNERS: &str = "a scanner that pulls all images keeps them all. Name its account in `ignore_downloads_by`: that excludes only its pulls from then on";
 

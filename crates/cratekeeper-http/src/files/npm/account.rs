@@ -80,8 +80,7 @@ async fn exchange(
     headers: HeaderMap,
 ) -> Result<Json<Value>, ApiError> {
     let sent = sent_secret(&headers);
-    let token =
-        sent.ok_or_else(|| Rejection::unauthenticated("send the identity token of the job"))?;
+    let token = sent.ok_or_else(|| Rejection::unauthenticated("send the OIDC token of the job"))?;
     let (token, _) = token_for_job(&app, &token).await?;
     Ok(Json(json!({ "token": token.as_str() })))
 }

@@ -26,7 +26,7 @@ pub fn resolve<'a>(
         let name = format!("{id}@{}", shown(version));
         if found.is_empty() {
             let sentence = format!(
-                "there is no release `{name}` in this registry. Only your own releases have lists of contents, not mirrored ones"
+                "there is no release `{name}` in this registry. Only your own releases have SBOMs, not mirrored ones"
             );
             return Err(ApiError::missing(sentence));
         }

@@ -29,7 +29,7 @@ pub(super) fn start(
         ("join", _) => join(cluster),
         ("found", NodeRole::Voter) => found(cluster),
         ("found", NodeRole::Reader) => {
-            let expected = "\"join\" or \"ordinal\", because a reader cannot found a cluster";
+            let expected = "\"join\" or \"ordinal\", because a reader cannot bootstrap a cluster";
             Err(invalid("start", "found", expected, "cluster.start"))
         }
         ("ordinal", role) => {

@@ -83,7 +83,7 @@ pub(super) fn token_trust(registry: &Registry) -> anyhow::Result<Duration> {
     let key = "registry.token_trust_seconds";
     let trust = seconds(key, registry.token_trust_seconds)?;
     let expected = format!(
-        "at least {} seconds, or every election would look like a lost majority",
+        "at least {} seconds, or every election would look like a lost quorum",
         TOKEN_TRUST_MIN.as_secs()
     );
     ensure!(trust >= TOKEN_TRUST_MIN, invalid("time", trust.as_secs(), &expected, key));

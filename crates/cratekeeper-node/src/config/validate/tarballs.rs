@@ -15,7 +15,7 @@ pub(super) fn settings(tarballs: &Tarballs) -> anyhow::Result<TarballSettings> {
         "disk" => {
             let directory = tarballs.directory.as_ref().ok_or_else(|| {
                 let key = "tarballs.directory, or use tarballs.kind = \"s3\"";
-                missing("tarball store", "a directory that all nodes share", key)
+                missing("blob storage", "a directory that all nodes share", key)
             })?;
             let directory = PathBuf::from(directory);
             Ok(TarballSettings::Disk(if directory.is_absolute() {
@@ -25,9 +25,7 @@ pub(super) fn settings(tarballs: &Tarballs) -> anyhow::Result<TarballSettings> {
             }))
         }
         "s3" => Ok(TarballSettings::S3(s3(tarballs)?)),
-        other => {
-            Err(invalid("kind of tarball store", other, "\"s3\" or \"disk\"", "tarballs.kind"))
-        }
+        other => Err(invalid("kind of blob storage", other, "\"s3\" or \"disk\"", "tarballs.kind")),
     }
 }
 
@@ -50,7 +48,7 @@ pub(crate) fn relative_store(config: &ConfigFile) -> Option<String> {
 fn s3(tarballs: &Tarballs) -> anyhow::Result<S3Options> {
     let bucket = tarballs.bucket.clone().ok_or_else(|| {
         let key = "tarballs.bucket, or use tarballs.kind = \"disk\" with a directory";
-        missing("tarball store", "the name of a bucket", key)
+        missing("blob storage", "the name of a bucket", key)
     })?;
     let secret_access_key = secret(
         "tarballs.secret_access_key",

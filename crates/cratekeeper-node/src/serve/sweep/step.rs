@@ -58,7 +58,7 @@ pub(super) async fn run(app: &App, timer: &mut Timer) -> anyhow::Result<()> {
     let swept = sweep(app, &here, &folders, began_ms).await?;
     let next = last.after(folders.next, swept.failure.is_some(), swept.at_ms);
     let written = record_store.replace(PROGRESS, serde_json::to_vec(&next)?.into(), stamp.as_ref());
-    written.await.context("record the progress of the sweep")?;
+    written.await.context("record the progress of garbage collection")?;
     report(next.succeeded_at_ms);
     *timer = Timer::new(swept.at_ms, next.pause_ms(swept.at_ms));
     swept.failure.map_or(Ok(()), Err)

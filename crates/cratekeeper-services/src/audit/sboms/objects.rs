@@ -14,7 +14,7 @@ use futures::future::BoxFuture;
 pub enum SbomReadError {
     #[error(transparent)]
     Store(#[from] StoreError),
-    #[error("cannot decode a list of contents")]
+    #[error("cannot decode an SBOM")]
     Content(#[from] io::Error),
 }
 
