@@ -1,10 +1,10 @@
 //! The manual is complete, its links work, and its guides come to the point.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
-use cratekeeper_tests::{cratekeeper, figure, pages, workspace};
+use cratekeeper_tests::{cratekeeper, figure, pages, workspace, workspace_files};
 
 use super::read;
 
@@ -140,22 +140,49 @@ fn without_comments(page: &str) -> String {
 
 #[test]
 fn every_link_in_the_manual_leads_somewhere() {
-    let mut files = Vec::new();
-    for folder in ["docs", "deploy"] {
-        collect_pages(&workspace().join(folder), &mut files);
-    }
-    let others = ["README", "ARCHITECTURE", "CONTRIBUTING", "CHANGELOG"];
-    files.extend(others.map(|name| workspace().join(format!("{name}.md"))));
+    let mut files = ["docs", "deploy"].map(workspace_files).concat();
+    files.retain(|file| file.ends_with(".md"));
+    let others = "README ARCHITECTURE CONTRIBUTING CHANGELOG SECURITY tests/README benches/README";
+    files.extend(others.split(' ').map(|name| format!("{name}.md")));
 
     let mut broken = Vec::new();
-    for file in &files {
+    for path in &files {
+        let file = &workspace().join(path);
         let text = prose(file).join("\n");
         let links = (text.split("](").skip(1)).filter_map(|rest| Some(rest.split_once(')')?.0));
         for link in links.filter(|link| !link.contains(':') && !leads_somewhere(file, link)) {
-            broken.push(format!("{}: {link}", file.display()));
+            broken.push(format!("{path}: {link}"));
         }
     }
     assert!(broken.is_empty(), "{}", broken.join("\n"));
+}
+
+#[test]
+fn every_page_that_code_scripts_and_charts_name_exists() {
+    let files = ["crates", "deploy", "scripts", "benches"].map(workspace_files).concat();
+    let root = workspace().join("README.md");
+
+    let mut named = 0;
+    // Unit tests name the files of sample packages.
+    for file in files.iter().filter(|file| !file.ends_with("tests.rs")) {
+        let Ok(text) = fs::read_to_string(workspace().join(file)) else { continue };
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+        for link in named_pages(code) {
+            assert!(leads_somewhere(&root, link), "{file}: {link} does not exist");
+            let page = link.split('#').next().unwrap_or_default();
+            assert!(!is_pointer(page), "{file}: {page} has moved");
+            named += 1;
+        }
+    }
+    assert!(named > 10, "only {named} paths were found");
+}
+
+/// Returns the paths in a text that look like `docs/….md`, with their anchors.
+fn named_pages(text: &str) -> impl Iterator<Item = &str> {
+    let is_end = |letter: char| !letter.is_alphanumeric() && !"/-_.#".contains(letter);
+    let starts = text.match_indices("docs/");
+    let paths = starts.filter_map(move |(at, _)| text[at..].split(is_end).next());
+    paths.map(|path| path.trim_end_matches('.')).filter(|path| path.contains(".md"))
 }
 
 fn leads_somewhere(from: &Path, link: &str) -> bool {
@@ -187,15 +214,4 @@ fn prose(file: &Path) -> Vec<String> {
         !is_code
     });
     lines.map(str::to_owned).collect()
-}
-
-fn collect_pages(folder: &Path, found: &mut Vec<PathBuf>) {
-    for entry in fs::read_dir(folder).expect("a folder").flatten() {
-        let path = entry.path();
-        if path.is_dir() {
-            collect_pages(&path, found);
-        } else if path.extension().is_some_and(|extension| extension == "md") {
-            found.push(path);
-        }
-    }
 }
