@@ -139,7 +139,7 @@ async fn a_recall_names_what_it_lacks_and_nothing_hidden() {
     }
     registry.cluster.nodes[0].start_and_wait().await;
     wait_until("only the lost list is unread", async || {
-        warnings(&recall(&admin, CVE).await, "unread_lists").contains("not read 1 list ")
+        warnings(&recall(&admin, CVE).await, "unread_lists").contains("not read 1 SBOM,")
     })
     .await;
 }
