@@ -97,7 +97,7 @@ impl Format {
 
     /// Returns the format of an ID or a pattern, and its name in that format.
     pub(crate) fn split(text: &str) -> Result<(Format, &str), Rejection> {
-        let Some((prefix, name)) = text.split_once(':') else {
+        let Some((prefix, name)) = split_at_colon(text) else {
             return Ok((Format::Crate, text));
         };
         if let Some(format) = Format::named(prefix) {
@@ -133,4 +133,10 @@ impl Format {
     pub(crate) fn can_be_public(self) -> bool {
         self != Format::Crate
     }
+}
+
+/// Each comparison of IDs needs this. For a short prefix, it is faster than `split_once`.
+pub(crate) fn split_at_colon(id: &str) -> Option<(&str, &str)> {
+    let colon = id.bytes().position(|byte| byte == b':')?;
+    Some((&id[..colon], &id[colon + 1..]))
 }

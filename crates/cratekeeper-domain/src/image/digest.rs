@@ -67,7 +67,11 @@ impl std::fmt::Display for ContentDigest {
             ContentDigest::Sha256(_) => "sha256",
             ContentDigest::Sha512(_) => "sha512",
         };
-        write!(f, "{algorithm}:{}", hex::encode(self.as_bytes()))
+        // Many keys of rows contain a digest, so this avoids an allocation.
+        let mut buffer = [0; 128];
+        let digits = &mut buffer[..2 * self.as_bytes().len()];
+        hex::encode_to_slice(self.as_bytes(), digits).map_err(|_| std::fmt::Error)?;
+        write!(f, "{algorithm}:{}", str::from_utf8(digits).map_err(|_| std::fmt::Error)?)
     }
 }
 

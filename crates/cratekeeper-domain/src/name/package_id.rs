@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 
-use crate::format::{Format, names, npm};
+use crate::format::{Format, names, npm, split_at_colon};
 use crate::macros::text_name;
 use crate::name::crate_name::{CanonicalName, CrateName, canonicalize};
 use crate::name::image_name::ImageName;
@@ -90,9 +90,9 @@ impl PackageId {
 
     /// Only names of crates have several spellings. Those of Python packages are stored in one.
     pub(crate) fn canonical(&self) -> Cow<'_, str> {
-        match self.format() {
-            Format::Crate => canonicalize(&self.0).into(),
-            _ => self.0.as_str().into(),
+        match split_at_colon(&self.0) {
+            None => canonicalize(&self.0).into(),
+            Some(_) => self.0.as_str().into(),
         }
     }
 
@@ -144,7 +144,7 @@ impl PackageId {
 }
 
 fn name_of(id: &str) -> &str {
-    id.split_once(':').map_or(id, |(_, name)| name)
+    split_at_colon(id).map_or(id, |(_, name)| name)
 }
 
 /// Returns what follows `a` in the article of this noun.
