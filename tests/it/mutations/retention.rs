@@ -28,7 +28,7 @@ pub(super) const DETECTORS: &[Detector] = &[
         ],
     },
     Detector {
-        name: "marked versions under a leader that is a year ahead",
+        name: "marked versions under a leader that is a day ahead",
         scenario: |stage| wrong_clock(stage).boxed_local(),
         mutations: &[(
             "retention-trusts-the-clock-of-the-leader",

@@ -186,7 +186,7 @@ impl Calendar {
     }
 
     /// Writes the record of a day without downloads.
-    fn write_record(&self, time: OffsetDateTime) {
+    pub(super) fn write_record(&self, time: OffsetDateTime) {
         let mut text = time.date().to_string();
         for node in 1..=self.cluster.nodes.len() {
             text.push_str(&format!(" {node}={}000", time.unix_timestamp()));

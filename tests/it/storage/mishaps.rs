@@ -54,7 +54,9 @@ pub(crate) async fn a_wrong_clock_ends_no_deadline(calendar: &mut Calendar) {
         logs.map(|it| it.matches("finished the retention run").count()).sum::<usize>()
     };
     let before = runs();
-    for (step, days) in [(0, 365), (1, 1), (2, 1)] {
+    // A day without a record would count as a use of everything, and save the versions whatever the clock shows.
+    calendar.write_record(calendar.now() + time::Duration::DAY);
+    for (step, days) in [(0, 2), (1, 1), (2, 1)] {
         let ahead = calendar.ahead + time::Duration::days(days);
         calendar.cluster.jump_at((leader + step) % 3, ahead.whole_seconds());
     }
