@@ -124,17 +124,16 @@ impl Registry<'_> {
         self.backlog.store.join("downloads/last-uses")
     }
 
-    /// Starts the node on a later day, but lets it read its last uses only when it is idle. Returns when the run begins, with the times of
-    /// some downloads before that.
-    async fn begin_run(&mut self, days_ago: i64) -> anyhow::Result<Vec<Duration>> {
+    /// Starts the node on a later day, but lets it read its last uses only when it is idle. Returns when the run begins, with the
+    /// baseline before that.
+    async fn begin_run(&mut self, days_ago: i64) -> anyhow::Result<(Vec<Duration>, f64)> {
         let (path, aside) = (self.last_uses(), self.launcher.with_file_name("last-uses"));
         self.stop_until(days_ago)?;
         std::fs::rename(&path, &aside)?;
         std::fs::create_dir(&path)?;
         self.start().await?;
         tokio::time::sleep(START).await;
-        self.nodes.nodes[0].process()?.idle_within(WAIT_MAX).await?;
-        let before = self.download(5 * ROUND).await?;
+        let before = self.baseline().await?;
 
         let (began, old) = (Instant::now(), aside.metadata()?.ino());
         std::fs::remove_dir(&path)?;
@@ -155,9 +154,21 @@ impl Registry<'_> {
         Ok(())
     }
 
-    /// The processor time includes the downloads.
+    /// Returns the times of some downloads without a run, and the CPU seconds that they need per second.
+    async fn baseline(&self) -> anyhow::Result<(Vec<Duration>, f64)> {
+        let process = self.nodes.nodes[0].process()?;
+        process.idle_within(WAIT_MAX).await?;
+        let (began, before, mut times) = (Instant::now(), process.processor_time()?, Vec::new());
+        for _ in 0..5 {
+            times.extend(self.download(ROUND).await?);
+            self.changes_today().await?;
+        }
+        let used = process.processor_time()?.saturating_sub(before);
+        Ok((times, used.div_duration_f64(began.elapsed())))
+    }
+
     async fn daily_run(&mut self, days_ago: i64, what: &str) -> anyhow::Result<Vec<Row>> {
-        let mut without = self.begin_run(days_ago).await?;
+        let (mut without, rate_before) = self.begin_run(days_ago).await?;
         let process = self.nodes.nodes[0].process()?;
         let (before, memory) = (process.processor_time()?, process.reset_peak_memory()?);
         let (began, mut during) = (Instant::now(), Vec::new());
@@ -172,18 +183,23 @@ impl Registry<'_> {
         let expected = if days_ago == 0 { deleted } else { marked };
         ensure!(expected > 0.0, "{what} has marked {marked} versions, and deleted {deleted}");
         let seconds = process.processor_time()?.saturating_sub(before).as_secs_f64();
+        let elapsed = began.elapsed().as_secs_f64();
         let growth = (process.memory()?.1 - memory) / f64::from(1 << 20);
 
-        process.idle_within(WAIT_MAX).await?;
-        without.extend(self.download(5 * ROUND).await?);
+        let (after, rate_after) = self.baseline().await?;
+        without.extend(after);
+        // Work in the background can only raise a rate.
+        let net = seconds - elapsed * rate_before.min(rate_after);
         let latency = |percent, demand| {
             let both = [&during, &without].map(|it| percentile(it.clone(), percent));
-            let title = format!("{percent} % of downloads during {what}");
+            let title = format!("p{percent} latency of downloads during {what}");
             Row::paired(title, "ms", "without it", &[both.into()], demand)
         };
-        let title = format!("processor time of {what}, {marked} marked, {deleted} deleted");
+        let title = format!("CPU time of {what}, {marked} marked, {deleted} deleted");
+        let net_title = format!("CPU time of {what}, less that of the concurrent downloads");
         Ok(vec![
             Row::alone(title, " s", &[seconds], Demand::AtMost(60.0)),
+            Row::alone(net_title, " s", &[net], Demand::AtMost(60.0)),
             Row::alone(format!("memory for {what}"), " MiB", &[growth], Demand::AtMost(200.0)),
             latency(50, Demand::AtMost(1.1)),
             latency(99, Demand::Nothing),
