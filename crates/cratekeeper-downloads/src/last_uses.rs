@@ -18,7 +18,7 @@ use super::Downloads;
 use super::known::{CURRENT_FOR, KnownRecords, day_number, milliseconds, time_of};
 use super::record::Counts;
 use super::stored_uses::{ExistingReleases, FoldedUses};
-use super::use_table::{NOT_PULLED, UseTable, entry, key_of, key_of_use};
+use super::use_table::{UseKey, UseTable, entry, key_of_use};
 
 /// A longer pause may be a wrong clock. Shorter ones can happen every week.
 const SHORT_PAUSE_DAYS_MAX: usize = 6;
@@ -70,13 +70,14 @@ pub enum UnknownUses {
 impl LastUses {
     /// Returns the last day with a known use. For an image, `release` is the digest of a manifest.
     pub fn recorded(&self, package: &PackageId, release: &str) -> Option<u32> {
-        let key = key_of(package.as_str(), release);
-        self.last_day(key).max(self.last_day(key ^ NOT_PULLED))
+        let [pulled, checked] = self.last_days(UseKey::new(package, release));
+        pulled.max(checked)
     }
 
-    /// Returns the last day on which a client has downloaded a manifest, and not only checked it.
-    pub fn pulled(&self, image: &PackageId, digest: &str) -> Option<u32> {
-        self.last_day(key_of(image.as_str(), digest))
+    /// Returns the last day on which a client has downloaded a release, and the last one on which it has only checked a manifest.
+    pub fn last_days(&self, key: UseKey) -> [Option<u32>; 2] {
+        let (recent, folded) = (self.recent.last_days(key.0), self.folded.table.last_days(key.0));
+        [0, 1].map(|at| recent[at].max(folded[at]).map(|day| day.min(self.today)))
     }
 
     /// Returns the day since which the cluster has run without a gap or a long pause.
@@ -103,11 +104,6 @@ impl LastUses {
             }
         }
         self
-    }
-
-    fn last_day(&self, key: u64) -> Option<u32> {
-        let day = self.recent.last_day(key).max(self.folded.table.last_day(key));
-        day.map(|day| day.min(self.today))
     }
 
     /// Returns the snapshot without recent uses, and without the gaps that only the event log shows.

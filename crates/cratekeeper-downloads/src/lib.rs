@@ -61,6 +61,7 @@ use sums::Sums;
 use time::{Date, OffsetDateTime};
 use tokio::time::{Instant, sleep};
 use totals::Totals;
+pub use use_table::UseKey;
 
 /// Maximum number of attempts to add to a record while other nodes do the same.
 const ATTEMPTS_MAX: usize = 5;
@@ -1036,12 +1037,11 @@ mod tests {
             node.lead(now).await;
             let uses = node.uses(now).await;
             assert_eq!(digests.map(|it| uses.recorded(&image, it)), [Some(first + 1); 2]);
-            assert_eq!(digests.map(|it| uses.pulled(&image, it)), [Some(first), None]);
+            let keys = digests.map(|it| UseKey::new(&image, it));
+            assert_eq!(keys.map(|it| uses.last_days(it)[0]), [Some(first), None]);
 
             let mut existing = ExistingReleases::new(&uses);
-            for digest in digests {
-                existing.add(&image, digest);
-            }
+            existing.add(keys);
             node.downloads.forget_all_but(existing);
         }
     }
@@ -1114,7 +1114,7 @@ mod tests {
             node.lead(NOON + day * DAY).await;
         }
         let mut existing = ExistingReleases::new(&node.uses(NOON + 19 * DAY).await);
-        existing.add(&anvils, "1.0.0");
+        existing.add([UseKey::new(&anvils, "1.0.0")]);
         node.downloads.note_use(&anvils, "new");
         for day in 20..23 {
             node.lead(NOON + day * DAY).await;

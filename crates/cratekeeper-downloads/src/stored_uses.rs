@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_domain::{Checksum, PackageId};
+use cratekeeper_domain::Checksum;
 use cratekeeper_store::RecordStore;
 use parking_lot::Mutex;
 
 use super::known::{KnownRecords, day_number};
 use super::last_uses::LastUses;
-use super::use_table::{NOT_PULLED, UseTable, key_of};
+use super::use_table::{NOT_PULLED, UseKey, UseTable};
 
 /// Name of the object among the records of downloads.
 pub const LAST_USES: &str = "last-uses";
@@ -66,8 +66,8 @@ impl ExistingReleases {
         ExistingReleases { today: uses.today, keys: Vec::new() }
     }
 
-    pub fn add(&mut self, package: &PackageId, release: &str) {
-        self.keys.push(key_of(package.as_str(), release));
+    pub fn add(&mut self, releases: impl IntoIterator<Item = UseKey>) {
+        self.keys.extend(releases.into_iter().map(|key| key.0));
     }
 }
 

@@ -1,13 +1,24 @@
 //! The last day of use of many releases, in 8 bytes each: 48 bits of a hash of package and release, and 16 bits for the day. Releases with the same
 //! hash share an entry, which has the later day. A manifest has a second entry for uses that are not pulls.
 
-use cratekeeper_domain::Checksum;
+use cratekeeper_domain::{Checksum, PackageId};
 
 use super::record::{Count, Counts, PackedCounts, counts_in, is_image};
 
 const DAY_MASK: u64 = 0xFFFF;
 /// The bit in which the key of that second entry differs.
 pub(super) const NOT_PULLED: u64 = DAY_MASK + 1;
+
+/// Names a release in the last uses.
+#[derive(Debug, Clone, Copy)]
+pub struct UseKey(pub(super) u64);
+
+impl UseKey {
+    /// For an image, `release` is the digest of a manifest.
+    pub fn new(package: &PackageId, release: &str) -> UseKey {
+        UseKey(key_of(package.as_str(), release))
+    }
+}
 
 /// Sorted, with one entry for each hash.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -24,9 +35,12 @@ impl UseTable {
         &self.0
     }
 
-    pub(super) fn last_day(&self, key: u64) -> Option<u32> {
-        let place = self.0.binary_search_by_key(&key, |it| it & !DAY_MASK);
-        place.ok().map(|place| day_in(self.0[place]))
+    /// Returns the days of both entries, which are neighbors.
+    pub(super) fn last_days(&self, key: u64) -> [Option<u32>; 2] {
+        let rest = &self.0[self.0.partition_point(|it| *it < key & !NOT_PULLED)..];
+        [key, key ^ NOT_PULLED].map(|wanted| {
+            rest.iter().take(2).copied().find(|it| it & !DAY_MASK == wanted).map(day_in)
+        })
     }
 
     pub(super) fn add_record(&mut self, day: u32, counts: &PackedCounts) {
@@ -109,12 +123,21 @@ mod tests {
         let keys = ["1", "2", "3", "4"].map(|release| key_of("npm:ui", release));
         let uses = [(0, 7), (1, 5), (0, 9), (2, 5), (0, 8), (3, 6)];
         let mut table = UseTable::new(uses.map(|(place, day)| entry(keys[place], day)));
-        let days = |table: &UseTable| keys.map(|key| table.last_day(key));
+        let days = |table: &UseTable| keys.map(|key| table.last_days(key)[0]);
         assert_eq!(days(&table), [9, 5, 5, 6].map(Some));
 
         assert_eq!(table.shorten(4), None);
         assert_eq!(table.shorten(3), Some(5));
         assert_eq!(days(&table), [Some(9), None, None, Some(6)]);
+    }
+
+    #[test]
+    fn both_entries_are_found_in_either_order() {
+        let keys = [1, 2, 3, 5].map(|it| it * NOT_PULLED);
+        let table = UseTable::new(keys.into_iter().zip(1..).map(|(key, day)| entry(key, day)));
+        assert_eq!(table.last_days(keys[1]), [Some(2), Some(3)]);
+        assert_eq!(table.last_days(keys[2]), [Some(3), Some(2)]);
+        assert_eq!(table.last_days(4 * NOT_PULLED), [None, Some(4)]);
     }
 
     #[test]

@@ -6,6 +6,7 @@
 mod extract;
 mod library;
 mod offer;
+mod outline;
 mod statements;
 #[cfg(test)]
 mod tests;
@@ -14,5 +15,6 @@ pub(crate) use extract::VersionExtract;
 pub use extract::{Extract, ExtractBuilder};
 pub use library::{Library, MissingExtract, Need, Needs};
 pub use offer::Offer;
+pub use outline::Outline;
 pub use statements::Statements;
 pub(crate) use statements::{Role, UNCLEAR};

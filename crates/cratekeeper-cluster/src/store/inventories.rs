@@ -67,6 +67,7 @@ pub(crate) fn image(
     add_manifests(&moment, image, &mut inventory)?;
     add_tags(&moment, image, &mut inventory)?;
     add_blobs(&moment, image, &mut inventory)?;
+    add_blocks(&moment, image, &mut inventory)?;
     Ok(Some(inventory))
 }
 
@@ -129,6 +130,21 @@ fn add_tags(
     })
 }
 
+/// The keys begin with the digest. Blocks are rare, so reading those of all images is cheaper than a search for each manifest.
+fn add_blocks(
+    moment: &Moment<'_>,
+    image: &ImageName,
+    inventory: &mut ImageInventory,
+) -> Result<(), StorageError> {
+    moment.visit(Family::Meta, &prefix("image-block"), |key, _| {
+        let [digest, name, _] = fields(key)?;
+        if name == image.as_str() {
+            inventory.blocked.insert(stored(ContentDigest::parse(digest))?);
+        }
+        Ok(())
+    })
+}
+
 /// Reads the rows of usage, in which the blobs of an image are next to each other. Sizes can be missing while these rows catch up.
 fn add_blobs(
     moment: &Moment<'_>,
@@ -141,4 +157,25 @@ fn add_blobs(
         inventory.blob_bytes.insert(stored(ContentDigest::parse(digest))?, row.bytes);
         Ok(())
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::StagedWrites;
+    use crate::store::families::image_block;
+
+    #[test]
+    fn an_inventory_has_only_the_blocks_of_its_image() {
+        let directory = tempfile::tempdir().unwrap();
+        let database = Database::open(directory.path()).unwrap();
+        let [own, other] = ["shop/api", "shop/api-docs"].map(|it| ImageName::parse(it).unwrap());
+        let [index, platform] = [1, 2].map(|it| ContentDigest::Sha256([it; 32]));
+        let mut staged = StagedWrites::new(&database);
+        staged.put(Family::Meta, &image_block(&platform, &own, index), Vec::new());
+        staged.put(Family::Meta, &image_block(&index, &other, index), Vec::new());
+        staged.write().unwrap();
+
+        assert_eq!(image(&database, &own).unwrap().unwrap().blocked, BTreeSet::from([platform]));
+    }
 }

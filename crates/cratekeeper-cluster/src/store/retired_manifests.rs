@@ -69,6 +69,12 @@ pub(super) fn add_releases(
     view: &mut ImageView,
 ) -> Result<(), StorageError> {
     for digest in &needs.releases {
+        if needs.only_existence
+            && let Some(row) = manifest_row(database, image, digest)?
+        {
+            view.manifests.insert(*digest, row.indexes);
+            continue;
+        }
         let Some(known) = manifest(database, image, digest)? else {
             add_retired(database, image, digest, view)?;
             continue;

@@ -109,7 +109,11 @@ impl ReleaseCommand {
     /// Returns what the decision reads of an image.
     pub fn image_needs(&self) -> ImageNeeds<'_> {
         let digests = self.allowed().map(ContentDigest::parse);
-        ImageNeeds { releases: digests.filter_map(Result::ok).collect(), ..ImageNeeds::default() }
+        ImageNeeds {
+            releases: digests.filter_map(Result::ok).collect(),
+            only_existence: matches!(self.change, ReleaseChange::Schedule { .. }),
+            ..ImageNeeds::default()
+        }
     }
 
     fn allowed(&self) -> impl Iterator<Item = &str> {

@@ -166,7 +166,7 @@ impl Target<'_> {
 
     fn must_exist(&self, release: &str) -> Result<(), Rejection> {
         match self.id.image() {
-            Some(image) => manifests::existing(self, &image, release).map(drop),
+            Some(image) => manifests::must_exist(self, &image, release),
             None => versions::must_exist(self, release),
         }
     }

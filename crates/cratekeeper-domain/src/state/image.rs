@@ -60,7 +60,9 @@ pub struct ImageInventory {
     pub manifests: BTreeMap<ContentDigest, TaggedManifest>,
     /// Without those that have expired.
     pub retired: BTreeMap<ContentDigest, RetiredManifest>,
-    /// The size of each blob that one of these names.
+    /// Includes the platforms of blocked indexes, and removed manifests.
+    pub blocked: BTreeSet<ContentDigest>,
+    /// The size of each blob that a manifest names.
     pub blob_bytes: BTreeMap<ContentDigest, u64>,
     /// By digest.
     pub keeps: BTreeMap<String, Keep>,
@@ -189,6 +191,8 @@ pub struct ImageNeeds<'a> {
     pub retired_with: Option<&'a Tag>,
     /// Manifests that the command marks, restores, deletes or keeps.
     pub releases: Vec<ContentDigest>,
+    /// It is enough to list the existing `releases` in [`ImageView::manifests`], which is much cheaper.
+    pub only_existence: bool,
 }
 
 #[cfg(test)]

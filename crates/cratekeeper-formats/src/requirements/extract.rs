@@ -11,6 +11,7 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
 
+use super::outline::{Outline, stamp};
 use super::statements::{Role, Statement, Statements};
 
 /// Ends a text in place of the version that states it. Packages that are released together name their own version.
@@ -56,6 +57,15 @@ impl Extract {
         is_intact.then_some(extract)
     }
 
+    /// Returns whether no version is [missing](Extract::missing).
+    pub fn covers(&self, outline: &Outline) -> bool {
+        // Both are sorted by name.
+        let mut own = self.versions.iter();
+        outline.versions().all(|(name, version)| {
+            own.any(|(text, (stamped, _))| text == name && *stamped == version.stamp)
+        })
+    }
+
     /// Returns the versions that are new, or have other files now.
     pub fn missing<'a>(&self, package: &'a Package) -> Vec<(&'a str, &'a PackageVersion)> {
         let versions = package.versions.iter();
@@ -82,14 +92,6 @@ impl Extract {
             list: &self.lists[*list as usize],
         })
     }
-}
-
-/// Returns a number that changes with the files of a version.
-fn stamp(known: &PackageVersion) -> u32 {
-    known.files.values().fold(0, |sum: u32, published| {
-        let [a, b, c, d, ..] = published.file.checksum.0;
-        sum.wrapping_mul(31).wrapping_add(u32::from_le_bytes([a, b, c, d]))
-    })
 }
 
 /// The statements of one version.

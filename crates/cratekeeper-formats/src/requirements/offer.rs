@@ -8,24 +8,19 @@ use std::collections::BTreeMap;
 
 use cratekeeper_domain::format::order::{VersionOrder, is_version};
 use cratekeeper_domain::format::ranges::{AcceptedVersions, RankedVersion};
-use cratekeeper_domain::{Format, Mark, Package, PackageId, PackageVersion};
+use cratekeeper_domain::{Format, PackageId};
 
 use super::extract::Extract;
+use super::outline::{DISCOURAGED, Outline, PRERELEASE, YANKED};
 use super::statements::Role;
 use crate::maven::requirements::{folder_of, is_plain_version, is_range};
 
-/// Reasons for which a client may pass over a version, as bits.
-const PRERELEASE: u8 = 1;
-/// A deprecated version, or a snapshot.
-const DISCOURAGED: u8 = 2;
-const RETIRED: u8 = 4;
-const YANKED: u8 = 8;
 /// Maximum number of comparisons for all requirements on a package. Further ranges are unclear.
 const TESTS_MAX: usize = 4_000_000;
 
 pub struct Offer<'a> {
     format: Format,
-    package: &'a Package,
+    package: &'a Outline,
     /// The highest first, each with the hashes of its variant and its drawbacks.
     ranked: Vec<(RankedVersion, String, u8)>,
     /// Versions whose place in the order is unknown, so that any range may choose them.
@@ -36,19 +31,20 @@ pub struct Offer<'a> {
 }
 
 impl<'a> Offer<'a> {
-    pub fn new(id: &PackageId, package: &'a Package, extract: &Extract) -> Offer<'a> {
+    pub fn new(id: &PackageId, package: &'a Outline, extract: &Extract) -> Offer<'a> {
         let format = id.format();
         let (mut ranked, mut unranked) = (Vec::new(), Vec::new());
         // Go has no ranges, so it needs no order.
-        let ordered = package.versions.iter().take_while(|_| format != Format::Go);
-        for (text, known) in ordered.filter(|(_, it)| !it.is_gone()) {
+        for (text, known) in package.versions().take_while(|_| format != Format::Go) {
             let Some(version) = RankedVersion::parse(format, text) else {
-                unranked.push(text.as_str());
+                unranked.push(text);
                 continue;
             };
             let own = extract.of(text).into_iter();
             let variant = own.flat_map(|own| own.find(Role::Variant, ""));
-            let bits = drawbacks(id, &version, known);
+            let bits = known.drawbacks
+                | (u8::from(version.is_prerelease()) * PRERELEASE)
+                | (u8::from(id.is_snapshot(version.as_str())) * DISCOURAGED);
             ranked.push((version, variant.map(|(hash, _)| hash).collect(), bits));
         }
         ranked.sort_by(|(one, ..), (other, ..)| other.rank().cmp(one.rank()));
@@ -59,8 +55,8 @@ impl<'a> Offer<'a> {
     /// Returns `None` if the requirement is unclear.
     pub fn choose(&mut self, requirement: &str) -> Option<Vec<&'a str>> {
         let text = requirement.trim();
-        if let Some(tagged) = self.package.dist_tags.get(text) {
-            return Some(Vec::from_iter(self.existing(tagged)));
+        if let Some(tagged) = self.package.tags.get(text) {
+            return Some(Vec::from_iter(self.package.find(tagged)));
         }
         let names_one = match self.format {
             Format::Maven if is_range(text) => false,
@@ -70,7 +66,8 @@ impl<'a> Offer<'a> {
         };
         if names_one {
             let incompatible = format!("{text}+incompatible");
-            let spellings = [text, &*folder_of(text), &*incompatible].map(|it| self.existing(it));
+            let spellings =
+                [text, &*folder_of(text), &*incompatible].map(|it| self.package.find(it));
             return Some(spellings.into_iter().flatten().collect());
         }
 
@@ -83,19 +80,14 @@ impl<'a> Offer<'a> {
         chosen.dedup();
 
         // npm takes `latest` if it fits, even if there are higher versions.
-        let tagged = self.package.dist_tags.get("latest");
+        let tagged = self.package.tags.get("latest");
         let latest = tagged.and_then(|it| RankedVersion::parse(self.format, it));
         let preferred = latest.iter().filter(|it| accepted.contain(it));
         let all = chosen.iter().map(|at| &self.ranked[*at].0).chain(preferred);
-        let existing = all.filter_map(|version| self.existing(version.as_str()));
+        let existing = all.filter_map(|version| self.package.find(version.as_str()));
         let versions = Vec::from_iter(existing.chain(self.unranked.iter().copied()));
         self.tests_left = self.tests_left.checked_sub(versions.len())?;
         Some(versions)
-    }
-
-    fn existing(&self, version: &str) -> Option<&'a str> {
-        let (text, known) = self.package.versions.get_key_value(version)?;
-        (!known.is_gone()).then_some(text.as_str())
     }
 
     fn fits(&self, accepted: &AcceptedVersions, at: usize) -> bool {
@@ -142,21 +134,6 @@ impl<'a> Offer<'a> {
 /// Returns whether a requirement can reject a version between two that it accepts.
 fn has_gaps(requirement: &str) -> bool {
     requirement.contains(['!', '|']) || requirement.matches(['[', '(']).count() > 1
-}
-
-fn drawbacks(id: &PackageId, version: &RankedVersion, known: &PackageVersion) -> u8 {
-    let (mark, message) = match &known.retirement {
-        Some(retirement) => (retirement.mark, &retirement.message),
-        None => (known.mark, &known.message),
-    };
-    let is_discouraged = !message.is_empty() || id.is_snapshot(version.as_str());
-    let drawbacks = [
-        (version.is_prerelease(), PRERELEASE),
-        (is_discouraged, DISCOURAGED),
-        (known.retirement.is_some(), RETIRED),
-        (mark == Mark::Yanked, YANKED),
-    ];
-    drawbacks.iter().filter(|it| it.0).map(|it| it.1).sum()
 }
 
 /// Returns a view for each variant and each set of drawbacks that a client may tolerate.

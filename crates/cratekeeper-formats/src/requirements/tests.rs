@@ -67,9 +67,11 @@ impl Registry {
         let (_, package, extract) = self.package(name);
         package.versions.insert(version.to_owned(), known.clone());
         assert_eq!(extract.missing(package).len(), 1);
+        assert!(!extract.covers(&Outline::new(package)));
         let mut builder = ExtractBuilder::continuing(extract, package);
         builder.add(version, &known, statements);
         *extract = Extract::decode(&builder.finish().encode().unwrap()).unwrap();
+        assert!(extract.covers(&Outline::new(package)));
     }
 
     /// Publishes versions that need nothing.
@@ -87,7 +89,8 @@ impl Registry {
 
     fn chosen(&mut self, name: &str, requirement: &str) -> String {
         let (id, package, extract) = self.package(name);
-        let chosen = Offer::new(id, package, extract).choose(requirement);
+        let outline = Outline::new(package);
+        let chosen = Offer::new(id, &outline, extract).choose(requirement);
         chosen.map_or("all".to_owned(), |versions| {
             Vec::from_iter(BTreeSet::from_iter(versions)).join(" ")
         })

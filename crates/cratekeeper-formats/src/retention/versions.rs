@@ -131,16 +131,19 @@ fn highest(format: Format, groups: &[VersionGroup], releases: &[ReleaseFacts]) -
     let mut found = Vec::new();
     for accepts_withdrawn in [true, false] {
         let last = |accepts_prerelease: bool, accepts: &dyn Fn(&str) -> bool| {
-            let accepted = groups.iter().enumerate().filter(|(_, group)| {
+            let mut accepted = groups.iter().enumerate().filter(|(_, group)| {
                 let mut members = group.releases(releases);
                 group.is_valid
                     && (accepts_prerelease || !group.is_prerelease)
                     && members
                         .any(|it| (accepts_withdrawn || !it.is_withdrawn) && accepts(&it.name))
             });
-            accepted
-                .max_by_key(|(at, group)| (is_free.then(|| group.plain_rank(releases)), *at))
-                .map(|(at, _)| at)
+            let best = if is_free {
+                accepted.max_by_key(|(at, group)| (group.plain_rank(releases), *at))
+            } else {
+                accepted.next_back()
+            };
+            best.map(|(at, _)| at)
         };
         found.extend(last(false, &|_| true).or_else(|| last(true, &|_| true)));
         found.extend(last(false, &|version| is_stable(format, version)));

@@ -111,6 +111,10 @@ fn count_holders(
     key: &[u8],
     releases: Difference,
 ) -> Result<Difference, StorageError> {
+    if releases == Difference::default() {
+        return Ok(releases);
+    }
+
     let before: UsageCountRow = row_at(staged, key)?;
     let after = UsageCountRow {
         live: before.live.saturating_add_signed(releases.live),

@@ -110,7 +110,7 @@ pub(super) fn restore(
     in_image(image, events)
 }
 
-pub(super) fn existing<'a>(
+fn existing<'a>(
     target: &Target<'a>,
     image: &ImageName,
     release: &str,
@@ -121,6 +121,17 @@ pub(super) fn existing<'a>(
         (None, Some(retired)) => missing(retired.refusal(image, release)),
         (None, None) => missing(format!("the image has no manifest {digest}")),
     }
+}
+
+pub(super) fn must_exist(
+    target: &Target<'_>,
+    image: &ImageName,
+    release: &str,
+) -> Result<(), Rejection> {
+    if target.view.image.manifests.contains_key(&ContentDigest::parse(release)?) {
+        return Ok(());
+    }
+    existing(target, image, release).map(drop)
 }
 
 /// Rejects events that may not fit into a message between nodes.

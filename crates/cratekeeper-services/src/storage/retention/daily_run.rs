@@ -25,10 +25,10 @@ use tokio::time::{Instant, sleep};
 use super::basis::{Action, Basis};
 use super::batches::{Batch, batches};
 use super::build_times;
-use super::dependencies::{Departure, Departures, Protection};
+use super::dependencies::Protection;
 use super::inventory::Inventory;
 use super::restore::unhide_all;
-use super::survey::{Forecast, Step, survey};
+use super::survey::{Forecast, Proposal, Step, survey};
 use crate::app::App;
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
@@ -39,14 +39,24 @@ struct DailyRun<'a> {
     app: &'a App,
     basis: &'a Basis,
     forecast: &'a Forecast,
-    /// The versions of file packages that the pass has proposed.
-    versions: &'a Departures,
+    /// The versions of file packages in the steps so far. Those that go together can be in different ones.
+    proposed: BTreeMap<(Action, &'a PackageId), Vec<&'a str>>,
     protection: Protection,
     summary: RunSummary,
     /// Number of releases that may still be marked today.
     allowance: usize,
     /// Packages that have lost a release.
     reduced: BTreeSet<PackageId>,
+}
+
+/// The result of one plan for a step.
+#[derive(PartialEq)]
+enum Attempt {
+    Done,
+    /// The package has changed, so it needs another plan.
+    Outdated,
+    /// The rest waits for the next run.
+    Postponed,
 }
 
 /// Does the run of a day. The caller must be the leader, and the store must belong to its history. After a failure, another call does the rest.
@@ -79,7 +89,7 @@ pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
             app,
             basis: &basis,
             forecast: &forecast,
-            versions: &work.versions,
+            proposed: BTreeMap::new(),
             protection: work.protection,
             summary: RunSummary { day: today, scheduled, scheduled_bytes, postponed: 0, ..earlier },
             allowance: REMOVALS_PER_DAY_MAX.saturating_sub(usize::try_from(scheduled)?),
@@ -118,7 +128,7 @@ pub(super) fn trusts_calendar(uses: &LastUses, day: u32) -> bool {
 impl<'a> DailyRun<'a> {
     async fn execute_all(
         &mut self,
-        steps: &BTreeMap<Step, usize>,
+        steps: &'a BTreeMap<Step, Proposal>,
         to_unmark: &BTreeSet<PackageId>,
     ) -> anyhow::Result<()> {
         // Versions that need each other have no safe order, so their downloads must be known before the first one goes.
@@ -133,8 +143,8 @@ impl<'a> DailyRun<'a> {
             }
         }
 
-        for (step, releases) in steps {
-            self.take_step(step, *releases).await?;
+        for (step, proposal) in steps {
+            self.take_step(step, proposal).await?;
         }
         for id in to_unmark {
             self.unmark(id).await?;
@@ -145,22 +155,28 @@ impl<'a> DailyRun<'a> {
         self.execute(StorageCommand::CompleteRun { summary }.into()).await.map(drop)
     }
 
-    async fn take_step(&mut self, step: &Step, releases: usize) -> anyhow::Result<()> {
-        let (mut changed, mut is_done) = (BTreeSet::new(), false);
+    async fn take_step(&mut self, step: &'a Step, proposal: &'a Proposal) -> anyhow::Result<()> {
+        if self.allowance_for(step) == 0 {
+            self.summary.postponed += proposal.releases as u64;
+            return Ok(());
+        }
+        self.proposed.entry((step.action, &step.package)).or_default().extend(proposal.versions());
+
+        let (mut changed, mut attempt) = (BTreeSet::new(), Attempt::Outdated);
         for _ in 0..ATTEMPTS_MAX {
-            if is_done || self.allowance_for(step) == 0 {
+            attempt = self.try_step(step, &mut changed).await?;
+            if attempt != Attempt::Outdated {
                 break;
             }
-            is_done = self.try_step(step, &mut changed).await?;
         }
-        if !is_done {
-            self.summary.postponed += releases.saturating_sub(changed.len()) as u64;
+        if attempt != Attempt::Done {
+            self.summary.postponed += proposal.releases.saturating_sub(changed.len()) as u64;
         }
 
         // The pass has assumed that these go, so it has not protected what they need.
-        for staying in self.proposed(step).filter(|it| it.order == step.order) {
-            if self.allowance_for(step) > 0 && !changed.contains(&*staying.version) {
-                self.protection.hold(&step.package, &staying.version);
+        for version in proposal.versions() {
+            if self.allowance_for(step) > 0 && !changed.contains(version) {
+                self.protection.hold(&step.package, version);
             }
         }
         Ok(())
@@ -171,23 +187,16 @@ impl<'a> DailyRun<'a> {
         if step.action == Action::Mark { self.allowance } else { usize::MAX }
     }
 
-    /// Returns the versions of this step, and of earlier ones with its package and action.
-    fn proposed(&self, step: &Step) -> impl Iterator<Item = &'a Departure> + use<'a> {
-        let (today, order, deletes) = (self.summary.day, step.order, step.action == Action::Delete);
-        let all = self.versions.get(&step.package).into_iter().flatten();
-        all.filter(move |it| it.order <= order && (it.day <= today) == deletes)
-    }
-
-    /// Plans the package again, and marks or deletes what is still due. Returns false if it has changed or cannot be read, or at the limit of the day.
+    /// Plans the package again, and marks or deletes what is still due.
     async fn try_step(
         &mut self,
         step: &Step,
         changed: &mut BTreeSet<String>,
-    ) -> anyhow::Result<bool> {
+    ) -> anyhow::Result<Attempt> {
         let id = &step.package;
         let mut inventory = Inventory::read(self.app, id, self.basis)?;
         if build_times::add(self.app, id, self.basis, &mut inventory.releases).await.is_err() {
-            return Ok(false);
+            return Ok(Attempt::Postponed);
         }
         let last_downloads = self.last_downloads(id).await?;
         for release in &mut inventory.releases {
@@ -210,7 +219,7 @@ impl<'a> DailyRun<'a> {
                 }
             };
             let Some(events) = self.change(id, change).await? else {
-                return Ok(false);
+                return Ok(Attempt::Outdated);
             };
             match (step.action, id.format()) {
                 (Action::Delete, Format::Image) => seen.image += events,
@@ -221,14 +230,15 @@ impl<'a> DailyRun<'a> {
         }
         if is_cut {
             self.allowance = 0;
+            return Ok(Attempt::Postponed);
         }
-        Ok(!is_cut)
+        Ok(Attempt::Done)
     }
 
     /// Returns the releases for each command, and whether others exceed the limit of the day.
     fn due_releases(&self, step: &Step, inventory: &Inventory) -> (Vec<Batch>, bool) {
         let id = &step.package;
-        let proposed = self.proposed(step).map(|it| &*it.version);
+        let proposed = self.proposed.get(&(step.action, id)).into_iter().flatten().copied();
         let allowed = BTreeSet::from_iter(proposed.filter(|it| !self.protection.covers(id, it)));
         let may_go = |name: &str| id.format() == Format::Image || allowed.contains(name);
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use cratekeeper_domain::{Event, Format, PackageEvent, PackageId, StreamId};
-use cratekeeper_formats::requirements::{Library, Offer};
+use cratekeeper_formats::requirements::{Library, Offer, Outline};
 use futures::future::BoxFuture;
 
 use crate::app::App;
@@ -26,6 +26,7 @@ pub struct Release {
 
 /// The versions of file packages that go. What is not listed stays.
 pub(super) type Departures = BTreeMap<PackageId, Vec<Departure>>;
+pub(super) type Outlines = BTreeMap<PackageId, Outline>;
 type NewVersions = BTreeMap<PackageId, BTreeSet<String>>;
 
 #[derive(Debug, Clone)]
@@ -60,19 +61,25 @@ impl Protection {
         Protection { sequence, ..Protection::default() }
     }
 
-    /// Postpones each departure of a format until nothing needs it anymore. Reads all its packages, so it blocks its thread.
-    pub(super) async fn postpone(&mut self, app: &App, format: Format, all: &mut Departures) {
+    /// Postpones each departure of a format until nothing needs it anymore. Blocks its thread.
+    pub(super) async fn postpone(
+        &mut self,
+        app: &App,
+        format: Format,
+        seen: Outlines,
+        all: &mut Departures,
+    ) {
         let own = all.iter_mut().filter(|(id, it)| id.format() == format && !it.is_empty());
         let mut departures = Vec::from_iter(own);
         if format == Format::Image || departures.is_empty() {
             return;
         }
 
-        let mut graph = Graph::default();
+        let mut graph = Graph::with_capacity(departures.iter().map(|it| it.1.len()).sum());
         for (id, versions) in &departures {
             graph.add_departures(id, versions);
         }
-        if let Err(error) = add_needs(app, format, &mut graph, None).await {
+        if let Err(error) = add_needs(app, format, &mut graph, seen, None).await {
             departures.into_iter().flat_map(|it| it.1).for_each(|it| it.day = NEVER);
             let noun = format.noun();
             self.problems.push(format!(
@@ -119,18 +126,19 @@ impl Protection {
 
         for (format, graph) in &mut self.graphs {
             if new.keys().any(|id| id.format() == *format) {
-                add_needs(app, *format, graph, Some(&new)).await?;
+                add_needs(app, *format, graph, Outlines::new(), Some(&new)).await?;
             }
         }
         Ok(())
     }
 }
 
-/// Adds what all versions of a format need, or `only` these.
+/// Adds what all versions of a format need, or `only` these. [`Protection::catch_up`] follows what has changed since a package was `seen`.
 fn add_needs<'a>(
     app: &'a App,
     format: Format,
     graph: &'a mut Graph,
+    seen: Outlines,
     only: Option<&'a NewVersions>,
 ) -> BoxFuture<'a, anyhow::Result<()>> {
     Box::pin(async move {
@@ -143,10 +151,10 @@ fn add_needs<'a>(
             if only.is_some_and(|new| !new.contains_key(id)) {
                 continue;
             }
-            let (package, extract) = known.load(app, id).await?;
+            let (package, extract) = known.load(app, id, seen.get(id)).await?;
             let mut steps_left = library.begin(index, extract);
-            for (version, facts) in &package.versions {
-                if facts.is_gone() || only.is_some_and(|new| !new[id].contains(version)) {
+            for version in package.names() {
+                if only.is_some_and(|new| !new[id].contains(version)) {
                     continue;
                 }
                 let needs = loop {
@@ -154,14 +162,15 @@ fn add_needs<'a>(
                         Ok(needs) => break needs,
                         Err(missing) => missing.0,
                     };
-                    library.insert(other, known.load(app, &ids[other as usize]).await?.1);
+                    let parent = &ids[other as usize];
+                    library.insert(other, known.load(app, parent, seen.get(parent)).await?.1);
                 };
                 graph.add_needs(id, version, needs, &ids);
             }
         }
 
         for id in graph.required_packages() {
-            let (package, extract) = known.load(app, &id).await?;
+            let (package, extract) = known.load(app, &id, seen.get(&id)).await?;
             let mut offer = Offer::new(&id, &package, &extract);
             graph.resolve(&id, |requirement| offer.choose(requirement));
         }

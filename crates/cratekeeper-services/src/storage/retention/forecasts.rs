@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::patience;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{RetentionRules, day_of};
 use futures::FutureExt;
@@ -39,7 +40,7 @@ pub fn forecast(app: &Arc<App>) -> BoxFuture<'_, Option<Arc<Forecast>>> {
         }
 
         let is_slow = last.is_some_and(|it| FORECAST_WAIT_MAX < it.cost && !is_small(&it));
-        let wait = if is_slow { Duration::ZERO } else { FORECAST_WAIT_MAX };
+        let wait = if is_slow { Duration::ZERO } else { patience(FORECAST_WAIT_MAX) };
         // The pass continues, and a later request gets its result.
         let _late = timeout(wait, refresh(app)).await;
         last_forecast(app)

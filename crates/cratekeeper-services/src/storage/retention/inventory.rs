@@ -6,6 +6,8 @@ use cratekeeper_domain::{
     ContentDigest, ImageInventory, Mark, Package, PackageId, PackageVersion, PlanPosition,
     ScheduledDeletion, TaggedManifest, day_of,
 };
+use cratekeeper_downloads::UseKey;
+use cratekeeper_formats::requirements::Outline;
 use cratekeeper_formats::retention::{ReleaseFacts, ReleaseTag, Unit};
 
 use super::basis::Basis;
@@ -20,6 +22,10 @@ pub(super) struct Inventory {
     /// Releases that 0.5.0 has hidden. The first run brings them back.
     pub(super) hidden: Vec<String>,
     pub(super) seen: PlanPosition,
+    /// Those of `releases`.
+    pub(super) use_keys: Vec<UseKey>,
+    /// `None` for an image.
+    pub(super) outline: Option<Outline>,
     /// For each release, the positions of what it names in `sizes`. Manifests share layers.
     contents: Vec<Vec<usize>>,
     sizes: Vec<u64>,
@@ -29,15 +35,10 @@ impl Inventory {
     /// Reads the whole package, so it blocks for a while.
     pub(super) fn read(app: &App, id: &PackageId, basis: &Basis) -> anyhow::Result<Inventory> {
         let (cluster, mut inventory) = (&app.cluster, Inventory::default());
-        if let Some(name) = id.image() {
-            let image = cluster.image_inventory(&name)?;
-            inventory.add_manifests(&image);
-            for (digest, release) in image.manifests.keys().zip(&mut inventory.releases) {
-                release.is_withdrawn = cluster.image_block(&name, digest)?.is_some();
-                release.pulled_on = basis.uses.pulled(id, &release.name);
-            }
-        } else {
-            inventory.add_versions(cluster.package_inventory(id)?);
+        let image = id.image();
+        match &image {
+            Some(name) => inventory.add_manifests(&cluster.image_inventory(name)?),
+            None => inventory.add_versions(cluster.package_inventory(id)?),
         }
 
         // They are read last, so a command is rejected if they have changed since.
@@ -45,8 +46,11 @@ impl Inventory {
         inventory.marks = marks.scheduled;
         inventory.seen.rules = basis.storage.rules_position();
         for release in &mut inventory.releases {
-            let recorded = basis.uses.recorded(id, &release.name);
-            release.downloaded_on = release.downloaded_on.max(recorded);
+            let key = UseKey::new(id, &release.name);
+            let [pulled, checked] = basis.uses.last_days(key);
+            inventory.use_keys.push(key);
+            release.pulled_on = pulled.filter(|_| image.is_some());
+            release.downloaded_on = release.downloaded_on.max(pulled).max(checked);
             release.restored_on = marks.touched_on.get(&release.name).copied();
         }
         Ok(inventory)
@@ -87,6 +91,8 @@ impl Inventory {
 
     fn add_versions(&mut self, package: Package) {
         self.seen.package = package.position;
+        self.outline = Some(Outline::new(&package));
+        self.releases.reserve(package.versions.len());
         let mut tags = BTreeMap::<String, Vec<ReleaseTag>>::new();
         for (name, version) in package.dist_tags {
             let tag = ReleaseTag { name, set_at_ms: 0 };
@@ -157,6 +163,7 @@ fn manifest_facts(image: &ImageInventory, tagged: &TaggedManifest) -> ReleaseFac
         name,
         published_at_ms: stored.pushed_at_ms,
         kept,
+        is_withdrawn: image.blocked.contains(&manifest.digest),
         tags: tags.collect(),
         parts: parts.map(ToString::to_string).collect(),
         subject: manifest.subject.as_ref().map(ToString::to_string),

@@ -7,14 +7,14 @@ use std::time::Duration;
 use cratekeeper_base::on_own_thread;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Format, PackageId, RetentionRules};
-use cratekeeper_downloads::ExistingReleases;
+use cratekeeper_downloads::{ExistingReleases, UseKey};
 use cratekeeper_formats::retention::{Fate, Unit};
 use tokio::task::yield_now;
 use tokio::time::Instant;
 
 use super::basis::{Action, Basis, Deadline, forecast_ends};
 use super::build_times;
-use super::dependencies::{Departure, Departures, NEVER, Protection};
+use super::dependencies::{Departure, Departures, NEVER, Outlines, Protection};
 use super::inventory::Inventory;
 use crate::app::App;
 
@@ -74,10 +74,7 @@ impl PackageForecast {
 /// What the daily run has to do.
 #[derive(Default)]
 pub(super) struct Work {
-    /// Each with its number of releases.
-    pub(super) steps: BTreeMap<Step, usize>,
-    /// The versions of file packages in these steps.
-    pub(super) versions: Departures,
+    pub(super) steps: BTreeMap<Step, Proposal>,
     pub(super) protection: Protection,
     /// Packages with marks that no longer count.
     pub(super) to_unmark: BTreeSet<PackageId>,
@@ -91,6 +88,21 @@ pub(super) struct Step {
     pub(super) action: Action,
     pub(super) order: u32,
     pub(super) package: PackageId,
+}
+
+/// What the pass has found for a step.
+#[derive(Default)]
+pub(super) struct Proposal {
+    pub(super) releases: usize,
+    /// Each ends with a zero byte, because a million strings would need several times the memory.
+    versions: String,
+}
+
+impl Proposal {
+    /// Returns nothing for an image.
+    pub(super) fn versions(&self) -> impl Iterator<Item = &str> {
+        self.versions.split_terminator('\0')
+    }
 }
 
 /// Releases that go together. For a file package, they are the next `releases` of its departures.
@@ -110,6 +122,7 @@ struct Pass<'a> {
     last_day: u32,
     /// Those of file packages, until their dependents are known.
     units: Vec<(PackageId, Vec<LeavingUnit>)>,
+    departures: Departures,
 }
 
 /// Plans all packages. The caller must have the turn.
@@ -127,6 +140,7 @@ pub(super) async fn survey(
         let mut pass = Pass::new(&app, &basis, began_at, sequence);
         let mut existing = ExistingReleases::new(&basis.uses);
         for format in BTreeSet::from_iter(ids.iter().map(PackageId::format)) {
+            let mut outlines = Outlines::new();
             for id in ids.iter().filter(|id| id.format() == format) {
                 let mut inventory = Inventory::read(&app, id, &basis)?;
                 if pass.forecast.problems.len() < UNREADABLE_IMAGES_MAX
@@ -137,15 +151,15 @@ pub(super) async fn survey(
                     pass.forecast.problems.push(problem);
                 }
 
-                for name in inventory.releases.iter().map(|it| &it.name).chain(&inventory.hidden) {
-                    existing.add(id, name);
-                }
+                existing.add(inventory.use_keys.iter().copied());
+                existing.add(inventory.hidden.iter().map(|name| UseKey::new(id, name)));
                 pass.add(id, &inventory);
+                outlines.extend(inventory.outline.map(|it| (id.clone(), it)));
                 // A node that stops can end the pass only here.
                 yield_now().await;
             }
 
-            pass.work.protection.postpone(&app, format, &mut pass.work.versions).await;
+            pass.work.protection.postpone(&app, format, outlines, &mut pass.departures).await;
             for (id, units) in std::mem::take(&mut pass.units) {
                 pass.add_postponed(id, units);
             }
@@ -185,6 +199,7 @@ impl<'a> Pass<'a> {
                 None => forecast_ends(app, basis.uses.today),
             },
             units: Vec::new(),
+            departures: Departures::new(),
         }
     }
 
@@ -218,7 +233,9 @@ impl<'a> Pass<'a> {
             if id.format() == Format::Image {
                 // Nothing depends on an image.
                 self.count(id, &leaving);
-                self.add_step(id, deadline, 0, releases);
+                if let Some(proposal) = self.proposal(id, deadline, 0) {
+                    proposal.releases += releases;
+                }
             } else {
                 departures
                     .extend(inventory.names(&unit).map(|it| Departure::new(it, deadline.day)));
@@ -231,7 +248,7 @@ impl<'a> Pass<'a> {
         }
         if !units.is_empty() {
             departures.shrink_to_fit();
-            self.work.versions.insert(id.clone(), departures);
+            self.departures.insert(id.clone(), departures);
             self.units.push((id.clone(), units));
         }
     }
@@ -258,34 +275,25 @@ impl<'a> Pass<'a> {
         }
     }
 
-    /// Returns false if there is nothing to do today.
-    fn add_step(
-        &mut self,
-        id: &PackageId,
-        deadline: Deadline,
-        order: u32,
-        releases: usize,
-    ) -> bool {
-        let Some(action) = self.basis.action(deadline) else {
-            return false;
-        };
-        *self.work.steps.entry(Step { action, order, package: id.clone() }).or_default() +=
-            releases;
-        true
+    /// Returns `None` if there is nothing to do today.
+    fn proposal(&mut self, id: &PackageId, due: Deadline, order: u32) -> Option<&mut Proposal> {
+        let action = self.basis.action(due)?;
+        Some(self.work.steps.entry(Step { action, order, package: id.clone() }).or_default())
     }
 
     /// Adds up the versions of a file package that still go, now that their dependents are known.
     fn add_postponed(&mut self, id: PackageId, units: Vec<LeavingUnit>) {
-        let mut departures = self.work.versions.remove(&id).unwrap_or_default().into_iter();
-        let (mut due, mut held) = (Vec::new(), Vec::new());
+        let mut departures = self.departures.remove(&id).unwrap_or_default().into_iter();
+        let mut held = Vec::new();
         for unit in units {
             let mut deadline = unit.deadline;
             for member in departures.by_ref().take(unit.releases as usize) {
                 deadline = self.basis.postponed(deadline, member.day);
                 if unit.deadline.day < member.day {
                     held.push(member);
-                } else if self.add_step(&id, unit.deadline, member.order, 1) {
-                    due.push(member);
+                } else if let Some(proposal) = self.proposal(&id, unit.deadline, member.order) {
+                    proposal.releases += 1;
+                    proposal.versions.extend([&*member.version, "\0"]);
                 }
             }
             if unit.deadline.is_marked && !deadline.is_marked {
@@ -294,8 +302,6 @@ impl<'a> Pass<'a> {
             self.count(&id, &LeavingUnit { deadline, ..unit });
         }
 
-        due.shrink_to_fit();
-        self.work.versions.insert(id.clone(), due);
         if !held.is_empty() {
             self.forecast.holds.insert(id, held);
         }

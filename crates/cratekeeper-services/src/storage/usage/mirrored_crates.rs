@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::run_in_place;
+use cratekeeper_base::{patience, run_in_place};
 use cratekeeper_cluster::{ByteHistory, MirrorUsage, MirroredTarball, ReadError};
 use cratekeeper_domain::{Checksum, Format, UpstreamName};
 use tokio::time::timeout;
@@ -37,7 +37,7 @@ pub(super) async fn crate_mirrors(app: &Arc<App>) -> Result<CrateMirrors, ReadEr
             measure(&measuring, wanted).await;
             drop(only_one);
         });
-        let _ = timeout(WAIT_MAX, task).await;
+        let _ = timeout(patience(WAIT_MAX), task).await;
     }
 
     tarballs.sort_by_key(|tarball| tarball.day);

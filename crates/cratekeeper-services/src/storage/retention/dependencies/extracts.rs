@@ -4,8 +4,8 @@ use std::collections::HashMap;
 
 use anyhow::Context;
 use bytes::Bytes;
-use cratekeeper_domain::{Checksum, Package, PackageFile, PackageId, PackageVersion};
-use cratekeeper_formats::requirements::{Extract, ExtractBuilder, Statements};
+use cratekeeper_domain::{Checksum, PackageFile, PackageId, PackageVersion};
+use cratekeeper_formats::requirements::{Extract, ExtractBuilder, Outline, Statements};
 use cratekeeper_store::spool::{Spool, SpooledFile};
 use futures::TryStreamExt;
 use futures::future::{BoxFuture, try_join_all};
@@ -33,12 +33,13 @@ struct Memory {
 }
 
 impl Dependencies {
-    /// Returns a package as it is now, and the statements of all its versions. Blocks its thread.
+    /// Returns a package as the pass has `seen` it or as it is now, and the statements of all its versions. Blocks its thread.
     pub(super) fn load<'a>(
         &'a self,
         app: &'a App,
         id: &'a PackageId,
-    ) -> BoxFuture<'a, anyhow::Result<(Package, Extract)>> {
+        seen: Option<&'a Outline>,
+    ) -> BoxFuture<'a, anyhow::Result<(Outline, Extract)>> {
         Box::pin(async move {
             // Nothing else may wait during a whole pass, and a node that stops can end it only here.
             tokio::task::yield_now().await;
@@ -54,10 +55,13 @@ impl Dependencies {
                 }
             }
             let earlier = encoded.and_then(|bytes| Extract::decode(&bytes)).unwrap_or_default();
+            if let Some(outline) = seen.filter(|it| earlier.covers(it)) {
+                return Ok((outline.clone(), earlier));
+            }
             let package = app.cluster.package_inventory(id)?;
             let missing = earlier.missing(&package);
             if missing.is_empty() {
-                return Ok((package, earlier));
+                return Ok((Outline::new(&package), earlier));
             }
 
             let mut builder = ExtractBuilder::continuing(&earlier, &package);
@@ -83,7 +87,7 @@ impl Dependencies {
                     tracing::debug!(%id, %error, "cannot store the requirements of a package");
                 }
             }
-            added.map(|()| (package, extract))
+            added.map(|()| (Outline::new(&package), extract))
         })
     }
 

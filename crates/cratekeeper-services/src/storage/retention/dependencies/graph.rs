@@ -50,6 +50,11 @@ pub(super) struct Graph {
 }
 
 impl Graph {
+    /// Leaves space for requirements, because growing would need the memory twice.
+    pub(super) fn with_capacity(departures: usize) -> Graph {
+        Graph { vertices: Vec::with_capacity(departures + departures / 2), ..Graph::default() }
+    }
+
     /// Adds a package, and returns its number. All departures must be known before the first needs.
     pub(super) fn add_departures(&mut self, id: &PackageId, departures: &[Departure]) -> u32 {
         let (package, mut sorted) = (self.packages.len() as u32, Vec::from_iter(departures));
