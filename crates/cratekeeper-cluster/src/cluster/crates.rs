@@ -1,0 +1,115 @@
+//! Queries about the crates of this registry, and their index files.
+
+use std::sync::Arc;
+
+use cratekeeper_domain::{
+    CanonicalName, CrateName, StoredDocs, StreamId, Version, VersionFacts, Visibility,
+};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+
+use super::Cluster;
+use crate::api::{CrateSummary, IndexFile, ReadError, TarballEntry, VersionSummary};
+use crate::store::{self, queries};
+
+impl Cluster {
+    /// Returns the index file of the crate with the lower-case name `lower_name`. `known_position` is the position in the client's
+    /// `If-None-Match`. If this node has an older file, it waits or asks the leader. It never returns an older file.
+    pub fn index_file<'a>(
+        &'a self,
+        lower_name: &'a str,
+        known_position: Option<u64>,
+    ) -> BoxFuture<'a, Result<Option<Arc<IndexFile>>, ReadError>> {
+        self.node.index_file(lower_name, known_position).boxed()
+    }
+
+    /// Like `index_file`, but never waits. `None` only means that there is no immediate answer: the crate may still exist.
+    pub fn index_file_at_once(
+        &self,
+        lower_name: &str,
+        known_position: Option<u64>,
+    ) -> Option<Arc<IndexFile>> {
+        self.node.index_file_at_once(lower_name, known_position)
+    }
+
+    /// Returns the index file as it was at this time. Versions that were removed since are missing. Empty if there is no such crate. Reads all
+    /// later events of the crate, so it blocks for a moment.
+    pub fn past_index_file(&self, lower_name: &str, time_ms: u64) -> Result<Vec<u8>, ReadError> {
+        self.must_have_caught_up()?;
+        let live = self.node.state().live();
+        Ok(store::past_index_file(&live, lower_name, time_ms)?)
+    }
+
+    pub fn has_crate(&self, name: &CanonicalName) -> Result<bool, ReadError> {
+        Ok(self.crate_name(name)?.is_some())
+    }
+
+    /// Returns whether a crate has a version that was not removed.
+    pub fn has_versions(&self, name: &CanonicalName) -> Result<bool, ReadError> {
+        Ok(self.has_crate(name)? && queries::has_versions(&self.node.state().live(), name)?)
+    }
+
+    /// Returns whether a version exists and was not removed.
+    pub fn has_version(&self, name: &CanonicalName, version: &Version) -> Result<bool, ReadError> {
+        let found = queries::version_row(&self.node.state().live(), name, version)?;
+        Ok(self.found(found)?.is_some_and(|row| !row.removed))
+    }
+
+    /// Returns the name of a crate as it was published.
+    pub fn crate_name(&self, name: &CanonicalName) -> Result<Option<CrateName>, ReadError> {
+        self.found(queries::crate_name(&self.node.state().live(), name)?)
+    }
+
+    pub fn krate(&self, name: &CanonicalName) -> Result<Option<CrateSummary>, ReadError> {
+        let folded = self.node.state().folded(&StreamId::Crate(name.clone()))?;
+        let live = self.node.state().live();
+        self.found(queries::krate(&live, name, &folded.state)?)
+    }
+
+    /// Returns the versions of a crate in order of publication, also those that were removed. Empty if there is no such crate. For thousands of
+    /// crates, this is faster than `krate`, which also reads their events.
+    pub fn versions(&self, name: &CanonicalName) -> Result<Vec<VersionSummary>, ReadError> {
+        self.must_have_caught_up()?;
+        Ok(queries::versions(&self.node.state().live(), name)?)
+    }
+
+    /// Returns crates that the client can see, in order of canonical name.
+    pub fn crates(
+        &self,
+        after: Option<&CanonicalName>,
+        limit: usize,
+        visibility: &Visibility,
+    ) -> Result<Vec<CrateName>, ReadError> {
+        self.must_have_caught_up()?;
+        let state = self.node.state();
+        let is_visible = |name: &CanonicalName| state.can_see(visibility, name);
+        Ok(queries::crates(&state.live(), after, limit, is_visible)?)
+    }
+
+    /// Also returns removed versions. The summary shows that they are removed.
+    pub fn version(
+        &self,
+        name: &CanonicalName,
+        version: &Version,
+    ) -> Result<Option<(VersionSummary, VersionFacts)>, ReadError> {
+        self.found(queries::version(&self.node.state().live(), name, version)?)
+    }
+
+    /// What a download needs. `None` for a removed version.
+    pub fn tarball(
+        &self,
+        name: &CanonicalName,
+        version: &Version,
+    ) -> Result<Option<TarballEntry>, ReadError> {
+        self.found(queries::tarball(&self.node.state().live(), name, version)?)
+    }
+
+    /// Returns the documentation of a version. `None` if there is none, or no such version.
+    pub fn docs(
+        &self,
+        name: &CanonicalName,
+        version: &Version,
+    ) -> Result<Option<StoredDocs>, ReadError> {
+        self.found(queries::docs(&self.node.state().live(), name, version)?)
+    }
+}
