@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use cratekeeper_base::SizedCache;
+use cratekeeper_base::memory::CacheLimit;
 use cratekeeper_domain::CanonicalName;
 use cratekeeper_wire::pb::state::CrateRow;
 
@@ -20,7 +21,7 @@ pub(crate) struct IndexFiles(SizedCache<String, Arc<IndexFile>>);
 
 impl IndexFiles {
     pub(crate) fn new(bytes_max: usize) -> IndexFiles {
-        IndexFiles(SizedCache::new(bytes_max))
+        IndexFiles(SizedCache::new(CacheLimit::Pooled(bytes_max)))
     }
 
     /// Returns the index file of the crate with the lower-case name `lower_name`. For cargo, names that match only in canonical form are
@@ -33,6 +34,11 @@ impl IndexFiles {
         let canonical = lower_name.replace('-', "_");
         if let Some(file) = self.0.get(&canonical) {
             return Ok((file.lower_name == lower_name).then_some(file));
+        }
+
+        // Clients ask for many names that do not exist. Those need no snapshot, which takes the lock of the database.
+        if file_position(&generations.live(), &canonical)?.is_none() {
+            return Ok(None);
         }
 
         let Some(file) = read(&generations.live(), &canonical)?.map(Arc::new) else {
