@@ -11,7 +11,7 @@ use cratekeeper_wire::{DecodeError, decode_append, decode_record};
 use super::append::append;
 use super::error::StorageError;
 use super::families::{Family, META_HEAD};
-use super::moment::Moment;
+use super::hot_rows::CachedMoment;
 use super::staged::StagedWrites;
 use super::state::State;
 
@@ -20,7 +20,7 @@ pub(crate) fn check_entry(state: &State, entry: Bytes) -> Result<(), StorageErro
     let undecodable = |error: DecodeError| StorageError::Defect(error.to_string());
     catch_defect(|| {
         let live = state.live();
-        let moment = Moment::now(&live);
+        let moment = CachedMoment::now(&live, &state.hot_rows);
         let mut staged = StagedWrites::new(&live).at(&moment);
         let mut head: Head = staged.get_message(Family::Meta, META_HEAD)?.unwrap_or_default();
         let first = head.sequence + 1;

@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 
 use lru::LruCache;
-use parking_lot::Mutex;
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, Rows};
 use super::generation::Generation;
+use super::moment::Moment;
 
 /// The families that are read while an event is folded.
 const FAMILIES: [Family; 5] =
@@ -19,9 +20,6 @@ const FAMILIES: [Family; 5] =
 const ROWS_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("not zero");
 /// Larger rows are not cached. They are rare, and a few of them would fill the memory.
 const ROW_BYTES_MAX: usize = 2048;
-/// Maximum memory of all rows, without their keys.
-#[cfg(test)]
-pub(super) const BYTES_MAX: usize = FAMILIES.len() * ROWS_MAX.get() * ROW_BYTES_MAX;
 
 type Hot = LruCache<Vec<u8>, Option<Vec<u8>>>;
 
@@ -32,6 +30,8 @@ pub(crate) struct HotRows(Mutex<Kept>);
 struct Kept {
     /// The generation that the rows belong to.
     generation: u64,
+    /// RocksDB's number of the last write that the rows include. `None` until apply has written.
+    last_write: Option<u64>,
     families: BTreeMap<Family, Hot>,
 }
 
@@ -42,6 +42,7 @@ impl HotRows {
         if kept.families.is_empty() || kept.generation != generation.number {
             *kept = Kept {
                 generation: generation.number,
+                last_write: None,
                 families: FAMILIES.map(|it| (it, Hot::new(ROWS_MAX))).into(),
             };
         }
@@ -71,8 +72,9 @@ impl HotRows {
     }
 
     /// Call this after the write.
-    pub(super) fn wrote(&self, written: Rows) {
+    pub(super) fn wrote(&self, database: &Database, written: Rows) {
         let mut kept = self.0.lock();
+        kept.last_write = Some(database.raw().latest_sequence_number());
         for (family, written) in written {
             let Some(rows) = kept.families.get_mut(&family) else {
                 continue;
@@ -81,6 +83,41 @@ impl HotRows {
                 keep(rows, key, row);
             }
         }
+    }
+}
+
+/// A moment that uses the cache until apply writes again. The rows that it adds are those that apply needs next.
+pub(super) struct CachedMoment<'a> {
+    pub(super) moment: Moment<'a>,
+    generation: u64,
+    hot: &'a HotRows,
+}
+
+impl<'a> CachedMoment<'a> {
+    pub(super) fn now(live: &'a Generation, hot: &'a HotRows) -> CachedMoment<'a> {
+        CachedMoment { moment: Moment::now(live), generation: live.number, hot }
+    }
+
+    pub(super) fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
+        if let Some(row) = self.cached(family).and_then(|mut rows| rows.get(key).cloned()) {
+            return Ok(row);
+        }
+
+        // The cache is not locked here, so that apply never waits for this read.
+        let row = self.moment.get(family, key)?;
+        if let Some(mut rows) = self.cached(family) {
+            keep(&mut rows, key.to_vec(), row.clone());
+        }
+        Ok(row)
+    }
+
+    /// Locks the cached rows of a family, if they are those of this moment.
+    fn cached(&self, family: Family) -> Option<MappedMutexGuard<'a, Hot>> {
+        let kept = self.hot.0.lock();
+        if kept.generation != self.generation || kept.last_write != Some(self.moment.last_write()) {
+            return None;
+        }
+        MutexGuard::try_map(kept, |kept| kept.families.get_mut(&family)).ok()
     }
 }
 
@@ -125,6 +162,26 @@ mod tests {
                 assert_eq!(kept, row);
                 assert_eq!(live.get(Family::Lines, b"key").expect("reads"), row);
             }
+        }
+    }
+
+    #[test]
+    fn a_moment_uses_the_row_cache_only_until_the_next_write() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let generations = Generations::open(directory.path()).expect("opens");
+        let live = generations.live();
+        let hot = HotRows::default();
+        hot.follow_generation(&live);
+        write(&live, &hot, b"key", Some(vec![1]));
+        let earlier = CachedMoment::now(&live, &hot);
+        assert!(earlier.cached(Family::Lines).is_some());
+
+        for row in [Some(vec![2]), Some(vec![3; ROW_BYTES_MAX + 1]), None] {
+            write(&live, &hot, b"key", row.clone());
+            assert_eq!(earlier.get(Family::Lines, b"key").expect("reads"), Some(vec![1]));
+            let later = CachedMoment::now(&live, &hot);
+            assert_eq!(later.get(Family::Lines, b"key").expect("reads"), row);
+            assert_eq!(hot.get(&live, Family::Lines, b"key").expect("reads"), row);
         }
     }
 

@@ -25,6 +25,11 @@ impl<'a> Moment<'a> {
         Moment { fills_cache: false, ..Moment::now(database) }
     }
 
+    /// RocksDB's number of the last write that this moment includes.
+    pub(super) fn last_write(&self) -> u64 {
+        self.snapshot.sequence_number()
+    }
+
     fn options(&self) -> ReadOptions {
         let mut options = ReadOptions::default();
         options.fill_cache(self.fills_cache);

@@ -8,7 +8,7 @@ use rocksdb::WriteBatch;
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, Rows};
-use super::hot_rows::HotRows;
+use super::hot_rows::{CachedMoment, HotRows};
 use super::moment::Moment;
 use super::values::{decode, number};
 
@@ -18,7 +18,7 @@ pub(crate) struct StagedWrites<'a> {
     /// The database with the events, if they must not be stored a second time.
     events: Option<&'a Database>,
     hot: Option<&'a HotRows>,
-    moment: Option<&'a Moment<'a>>,
+    moment: Option<&'a CachedMoment<'a>>,
 }
 
 impl<'a> StagedWrites<'a> {
@@ -37,7 +37,7 @@ impl<'a> StagedWrites<'a> {
     }
 
     /// Reads the database as of `moment`, so that apply can continue.
-    pub(super) fn at(self, moment: &'a Moment<'a>) -> StagedWrites<'a> {
+    pub(super) fn at(self, moment: &'a CachedMoment<'a>) -> StagedWrites<'a> {
         StagedWrites { moment: Some(moment), ..self }
     }
 
@@ -67,7 +67,7 @@ impl<'a> StagedWrites<'a> {
     ) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StorageError> {
         let mut rows = BTreeMap::new();
         let moment = match self.moment {
-            Some(moment) => moment,
+            Some(cached) => &cached.moment,
             None => &Moment::now(self.database),
         };
         moment.visit(family, prefix, |rest, value| {
@@ -118,7 +118,7 @@ impl<'a> StagedWrites<'a> {
     pub(crate) fn write(self) -> Result<(), StorageError> {
         self.database.write(batch(self.database, &self.written)?)?;
         if let Some(hot) = self.hot {
-            hot.wrote(self.written);
+            hot.wrote(self.database, self.written);
         }
         Ok(())
     }
