@@ -15,7 +15,7 @@ use crate::fault::Cause;
 pub(crate) struct NotPublic(pub(crate) String);
 
 /// Resolves the names of hosts that the operator has configured.
-pub(crate) struct ConfiguredResolver;
+pub struct ConfiguredResolver;
 
 impl Resolve for ConfiguredResolver {
     fn resolve(&self, name: Name) -> Resolving {

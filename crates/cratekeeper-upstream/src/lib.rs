@@ -31,7 +31,7 @@ mod tarball;
 #[cfg(test)]
 mod test_upstream;
 
-pub use addresses::is_public as is_public_address;
+pub use addresses::{ConfiguredResolver, is_public as is_public_address};
 pub use advisories::AdvisorySource;
 pub use audience::Audience;
 pub use body::DocumentBody;
