@@ -57,11 +57,10 @@ impl BackupStatusCache {
     /// Returns the state of the backups of `history`, or `None` if automatic backups are not configured.
     pub async fn status(&self, history: &str) -> Option<BackupStatus> {
         let place = self.place.as_ref()?;
-        let is_fresh =
-            |it: &BackupStatus, age| it.finished_at_ms.is_some() || age < NOTHING_KEPT_FOR;
+        self.known.expire_if(|it, age| it.finished_at_ms.is_none() && age >= NOTHING_KEPT_FOR);
         let (location, history) = (place.clone(), history.to_owned());
         let refresh = Box::pin(async move { anyhow::Ok(read(&location, &history).await) });
-        Some(match self.known.current_if(is_fresh, refresh).await {
+        Some(match self.known.current(0, refresh).await {
             Ok(status) => Arc::unwrap_or_clone(status),
             Err(_) => unknown(place, TASK_PANICKED.to_owned()),
         })

@@ -1,12 +1,14 @@
 //! A value that is expensive to read, and that many requests share. In a large registry, they get a slightly older one instead of waiting.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::task::JoinError;
 use tokio::time::{Instant, timeout};
+
+use crate::patience::patience;
 
 /// If a refresh took longer, requests do not wait for the next one.
 const SLOW: Duration = Duration::from_millis(50);
@@ -64,7 +66,8 @@ pub struct Latest<T> {
 
 struct State<T> {
     entry: Option<Entry<T>>,
-    refreshing_since: Option<Instant>,
+    /// The refresh owns this time, so it is gone even after a panic.
+    refreshing_since: Weak<Instant>,
 }
 
 struct Entry<T> {
@@ -76,7 +79,7 @@ struct Entry<T> {
 
 impl<T: Send + Sync + 'static> Latest<T> {
     pub fn new(freshness: Freshness) -> Latest<T> {
-        let state = State { entry: None, refreshing_since: None };
+        let state = State { entry: None, refreshing_since: Weak::new() };
         Latest { freshness, turn: Arc::default(), state: Arc::new(Mutex::new(state)) }
     }
 
@@ -86,18 +89,26 @@ impl<T: Send + Sync + 'static> Latest<T> {
         revision: u64,
         refresh: BoxFuture<'static, Result<T, E>>,
     ) -> Result<Arc<T>, E> {
-        self.refresh_unless(&|entry| self.includes(entry, revision), revision, refresh).await
-    }
+        let turn = Arc::clone(&self.turn).lock_owned().await;
+        if let Some(value) = self.value_if(|it| self.includes(it, revision)) {
+            return Ok(value);
+        }
 
-    /// Like [`Latest::current`], for a value without revisions. It is only fresh while `is_fresh` also accepts it and its age.
-    pub async fn current_if<E: From<JoinError> + Send + 'static>(
-        &self,
-        is_fresh: impl Fn(&T, Duration) -> bool + Sync,
-        refresh: BoxFuture<'static, Result<T, E>>,
-    ) -> Result<Arc<T>, E> {
-        let fits =
-            |entry: &Entry<T>| self.includes(entry, 0) && is_fresh(&entry.value, entry.age());
-        self.refresh_unless(&fits, 0, refresh).await
+        let since = Arc::new(Instant::now());
+        let state = Arc::clone(&self.state);
+        state.lock().refreshing_since = Arc::downgrade(&since);
+        tokio::spawn(async move {
+            let _turn = turn;
+            let value = Arc::new(refresh.await?);
+            state.lock().entry = Some(Entry {
+                value: Arc::clone(&value),
+                revision,
+                read_at: Instant::now(),
+                took: since.elapsed(),
+            });
+            Ok::<_, E>(value)
+        })
+        .await?
     }
 
     /// Like [`Latest::current`], but returns an older value if the refresh is slow or fails. The refresh must log its own error.
@@ -143,36 +154,9 @@ impl<T: Send + Sync + 'static> Latest<T> {
         self.value_if(|_| true)
     }
 
-    async fn refresh_unless<E: From<JoinError> + Send + 'static>(
-        &self,
-        fits: &(dyn Fn(&Entry<T>) -> bool + Sync),
-        revision: u64,
-        refresh: BoxFuture<'static, Result<T, E>>,
-    ) -> Result<Arc<T>, E> {
-        let turn = Arc::clone(&self.turn).lock_owned().await;
-        if let Some(value) = self.value_if(fits) {
-            return Ok(value);
-        }
-
-        let since = Instant::now();
-        let state = Arc::clone(&self.state);
-        state.lock().refreshing_since = Some(since);
-        tokio::spawn(async move {
-            let _turn = turn;
-            let result = refresh.await;
-
-            let mut state = state.lock();
-            state.refreshing_since = None;
-            let value = Arc::new(result?);
-            state.entry = Some(Entry {
-                value: Arc::clone(&value),
-                revision,
-                read_at: Instant::now(),
-                took: since.elapsed(),
-            });
-            Ok::<_, E>(value)
-        })
-        .await?
+    /// Discards the value early, if `is_outdated` returns true for it and its age.
+    pub fn expire_if(&self, is_outdated: impl FnOnce(&T, Duration) -> bool) {
+        self.state.lock().entry.take_if(|it| is_outdated(&it.value, it.age()));
     }
 
     fn includes(&self, entry: &Entry<T>, revision: u64) -> bool {
@@ -185,8 +169,8 @@ impl<T: Send + Sync + 'static> Latest<T> {
     }
 
     fn remaining_wait(&self) -> Duration {
-        let waited = self.state.lock().refreshing_since.map(|since| since.elapsed());
-        self.freshness.wait.saturating_sub(waited.unwrap_or_default())
+        let waited = self.state.lock().refreshing_since.upgrade().map(|since| since.elapsed());
+        patience(self.freshness.wait.saturating_sub(waited.unwrap_or_default()))
     }
 
     fn value_if(&self, fits: impl Fn(&Entry<T>) -> bool) -> Option<Arc<T>> {
@@ -205,6 +189,7 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
+    use crate::with_patience;
 
     const FRESHNESS: Freshness = Freshness {
         fresh_for: Duration::from_secs(60),
@@ -254,6 +239,23 @@ mod tests {
         assert_eq!(ask(&latest, 1, 2 * SLOW).await, Some(1));
         sleep(2 * FRESHNESS.fresh_for).await;
         assert_eq!(ask(&latest, 2, 2 * SLOW).await, Some(2));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn requests_still_wait_after_a_refresh_has_panicked() {
+        let latest = Latest::new(FRESHNESS);
+        let panicking = Box::pin(async { panic!("planted") });
+        assert_eq!(latest.get::<JoinError>(1, panicking).await, Reading::Pending);
+        sleep(FRESHNESS.wait).await;
+        assert_eq!(ask(&latest, 1, SLOW / 2).await, Some(1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_refresh_continues_after_the_deadline_of_its_request() {
+        let latest = Latest::new(FRESHNESS);
+        assert_eq!(with_patience(2 * SLOW, ask(&latest, 1, 4 * SLOW)).await, None);
+        sleep(4 * SLOW).await;
+        assert_eq!(latest.last(), Some(Arc::new(1)));
     }
 
     #[tokio::test(start_paused = true)]
