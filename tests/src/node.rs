@@ -120,7 +120,8 @@ impl Node {
         let enter = self.inside.as_ref().map(Namespace::enter);
         command.extend(enter.iter().flatten().map(OsStr::new));
         command.extend(self.through.iter().map(OsStr::new));
-        command.extend(["env", "-u", "SSL_CERT_DIR"].map(OsStr::new));
+        command
+            .extend(["env", "-u", "SSL_CERT_DIR", "CRATEKEEPER_PATIENT_PAGES=1"].map(OsStr::new));
         command.extend(environment.iter().map(OsStr::new));
         command.extend([
             program.as_os_str(),

@@ -7,6 +7,8 @@
 //! - `CRATEKEEPER_POINTS=point=sleep(50);…`, in the syntax of the crate `fail`; `list` prints the tables
 //! - `CRATEKEEPER_MUTATION=name`
 //! - `CRATEKEEPER_FAULTS_FILE` and `CRATEKEEPER_SYNC_JOURNAL`
+//!
+//! [`has_patient_pages`] reads `CRATEKEEPER_PATIENT_PAGES`.
 
 #[cfg(feature = "faults")]
 mod armed;
@@ -46,6 +48,12 @@ macro_rules! point {
     ($name:literal $(, $fault:expr)?) => {
         if false { $($fault;)? }
     };
+}
+
+/// Returns whether a test has turned off the deadline of pages, so that their content does not depend on the load of the machine.
+pub fn has_patient_pages() -> bool {
+    cfg!(feature = "faults")
+        && std::env::var_os("CRATEKEEPER_PATIENT_PAGES").is_some_and(|value| value == "1")
 }
 
 /// Does nothing without the feature.

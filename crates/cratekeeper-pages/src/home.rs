@@ -55,7 +55,7 @@ impl HomePage<'_> {
 
     fn is_empty(&self) -> bool {
         let has_no_own = self.catalog.is_some_and(|it| it.matches.total() == 0);
-        has_no_own && self.public.total == 0
+        has_no_own && self.public.total == 0 && !self.public.is_incomplete
     }
 
     pub fn render(&self, frame: &Frame<'_>) -> String {
@@ -89,6 +89,8 @@ impl HomePage<'_> {
                 p.notice.warn role="status" {
                     "This node has not checked your packages yet, so warnings may be missing. Load this page again in a moment."
                 }
+            } @else if self.public.is_incomplete {
+                p.notice role="status" { "This node cannot list the public packages yet. Load this page again in a moment." }
             }
         }
     }
@@ -260,6 +262,10 @@ mod tests {
         let page = render_with(Some(&catalog(&[])), &CachedPackages::example());
         assert!(page.contains("href=\"/upstream/npm/is-odd\""), "{page}");
         assert!(!page.contains("first package") && !page.contains("id=\"new\""));
+
+        let pending = CachedPackages { is_incomplete: true, ..CachedPackages::default() };
+        let early = render_with(Some(&catalog(&[])), &pending);
+        assert!(early.contains("public packages yet") && !early.contains("first package"));
     }
 
     #[test]

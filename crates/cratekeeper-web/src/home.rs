@@ -6,7 +6,7 @@ mod own;
 use std::sync::Arc;
 
 use axum::response::Response;
-use cratekeeper_base::{Latest, Reading, SizedCache};
+use cratekeeper_base::{Latest, Reading, SizedCache, memory};
 use cratekeeper_domain::{Access, Format, PackageId, Visibility};
 use cratekeeper_http::api::upstreams::sees_logins;
 use cratekeeper_http::error::ApiError;
@@ -30,8 +30,6 @@ const PACKAGES_MAX: usize = 8;
 const PUBLIC_MAX: usize = 5;
 /// Estimated size of the lists of one visitor.
 const LISTS_BYTES: usize = 16 << 10;
-/// Maximum memory for the lists of all visitors. This is enough for 1,000 of them.
-const KEPT_BYTES_MAX: usize = 16 << 20;
 
 /// The lists of the last visitors.
 #[derive(Default)]
@@ -68,21 +66,24 @@ async fn page(visit: &Visit) -> Result<String, ApiError> {
     visit.check_reading()?;
 
     let lists = &visit.pages.start_lists;
-    let verdicts = Arc::new(Verdicts::recent(&visit.app, visit.visibility()).await);
-    let (catalog, own, downloaded, public) = tokio::join!(
+    let (mut catalog, (own, verdicts), downloaded, public) = tokio::join!(
         async {
             let (catalog, visibility) = lists.catalog(visit).await?;
             let versions = new_versions(&catalog);
             let headlines = visit.pages.inspector.headlines(&visit.app, &visibility, &versions);
-            let mut shown = Catalog::clone(&catalog);
-            add_verdicts(&verdicts, shown.used.iter_mut().chain(&mut shown.new));
-            Some((headlines.await, shown))
+            Some((headlines.await, Catalog::clone(&catalog)))
         },
-        lists.own(visit, &verdicts),
+        async {
+            let verdicts = Arc::new(Verdicts::recent(&visit.app, visit.visibility()).await);
+            (lists.own(visit, &verdicts).await, verdicts)
+        },
         async { Some(visit.pages.malware.seen_by(&visit.app, visit.signed_in()?, false).await) },
         // Without them, the page is still useful.
         async { public_in_use(visit).await.unwrap_or_default() },
     );
+    if let Some((_, shown)) = &mut catalog {
+        add_verdicts(&verdicts, shown.used.iter_mut().chain(&mut shown.new));
+    }
     let (malware, has_all_malware) = downloaded.unwrap_or_default();
     let is_complete = has_all_malware && matches!(own, Some(Reading::Fresh(_)));
     let own = own.and_then(Reading::value);
@@ -106,6 +107,8 @@ async fn page(visit: &Visit) -> Result<String, ApiError> {
 async fn public_in_use(visit: &Visit) -> Result<CachedPackages, ApiError> {
     let mut cached = used_last_in(visit, &Format::ALL, "", PUBLIC_MAX).await?;
     cached.has_more = false;
+    // The last downloads may be missing here. But before the first update, the registry would look empty.
+    cached.is_incomplete &= !visit.app.listings.cached_packages.is_collected();
     if cached.rows.is_empty() {
         return Ok(cached);
     }
@@ -160,15 +163,15 @@ impl StartLists {
         let read = read_blocking(app, move |app| own::read(app, &visibility, &seen, &owners));
         let (changes, counted) = (writes + verdicts.changes(), Arc::clone(verdicts));
         let counting = read_blocking(app, move |_| Ok(counted.overview(&query)?.total));
-        let count = lists.with_malware.get(changes, logged(counting)).await;
-        let has_stale_count = count.is_stale();
-        let with_malware = *count.value()?;
+        let (count, reading) = tokio::join!(
+            lists.with_malware.get(changes, logged(counting)),
+            lists.own.get(changes, logged(read)),
+        );
 
-        let reading = lists.own.get(changes, logged(read)).await;
-        let is_stale = has_stale_count || reading.is_stale();
+        let is_stale = count.is_stale() || reading.is_stale();
         let mut own = reading.value()?;
         let shown = Arc::make_mut(&mut own);
-        shown.with_malware = with_malware;
+        shown.with_malware = *count.value()?;
         add_verdicts(verdicts, shown.packages.iter_mut().map(|it| &mut it.listed));
         Some(if is_stale || !verdicts.is_current() {
             Reading::Stale(own)
@@ -182,7 +185,7 @@ impl StartLists {
         kept.take_if(|kept| !Arc::ptr_eq(&kept.access, &access));
         let current = kept.get_or_insert_with(|| KeptLists {
             access,
-            by_reader: SizedCache::new(KEPT_BYTES_MAX),
+            by_reader: SizedCache::new(memory::START_PAGES),
         });
         current.by_reader.get(&reader).unwrap_or_else(|| {
             let lists = Arc::new(Lists {

@@ -44,6 +44,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{FromRequestParts, Request};
+use axum::middleware::from_fn;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use cratekeeper_domain::Format;
@@ -103,6 +104,7 @@ pub fn routes() -> Router<Arc<PageState>> {
         .merge(krate::routes())
         .merge(mirrors::routes())
         .merge(described_routes())
+        .route_layer(from_fn(latest::limit_waits))
 }
 
 fn admin_routes() -> Router<Arc<PageState>> {

@@ -65,6 +65,27 @@ async fn the_start_page_knows_its_visitor_on_one_node() {
     malware_remains_after_its_name_is_claimed(&cluster, &bob).await;
 }
 
+/// Other tests turn the deadline of pages off.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_page_with_a_deadline_shows_malware_or_a_gap() {
+    let (upstream, osv) = (NpmUpstream::start().await, OsvDatabase::start().await);
+    osv.add(OsvReport::malware("MAL-2026-1", "colors", &["1.0.1"]));
+    let cluster = mirroring_npm(1, &upstream)
+        .set("policy.osv", osv.url())
+        .start_with(|cluster: &mut Cluster| cluster.nodes[0].env("CRATEKEEPER_PATIENT_PAGES", "0"))
+        .await;
+    let admin = cluster.admin();
+    admin.publisher("alice").await;
+    let npm = json!({"name": "npm", "scopes": PUBLISHER_SCOPES, "crates": ["*", "npm:*"]});
+    let alice = admin.with_token(&admin.create_token("alice", &npm).await.1);
+    publish_npm(&alice, "@acme/ui", "colors", "1.0.1").await;
+
+    let first = page_with(&cluster, alice.token(), "/", &[]).await;
+    let signs = ["has malware", "data-verdict=\"unchecked\"", "Load this page again"];
+    assert!(signs.iter().any(|sign| first.contains(sign)), "{first}");
+    page_with(&cluster, alice.token(), "/", &["1 package has malware"]).await;
+}
+
 async fn lists_have_all_formats(cluster: &Cluster, alice: &Client, bob: &Client) {
     let forge = Package::new("forge", "1.0.0").depends_on("coal", "1", &cluster.index());
     for package in [Package::new("coal", "1.0.0"), forge, Package::new("coal", "2.0.0")] {

@@ -6,9 +6,10 @@ mod index;
 mod records;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{patience, with_causes};
 pub use index::{Index, MirroredId};
 use parking_lot::{RwLock, RwLockReadGuard};
 use records::RecordReader;
@@ -24,6 +25,7 @@ const STORE_WAIT_MAX: Duration = Duration::from_millis(300);
 #[derive(Default)]
 pub struct CachedPackages {
     index: RwLock<Index>,
+    is_collected: AtomicBool,
     /// The index includes all events up to this one.
     sequence: Arc<Mutex<Option<u64>>>,
     reader: Arc<Mutex<RecordReader>>,
@@ -34,16 +36,21 @@ impl CachedPackages {
     pub fn index(&self) -> RwLockReadGuard<'_, Index> {
         self.index.read()
     }
+
+    /// Returns whether the first update has finished. Until then, the index is empty.
+    pub fn is_collected(&self) -> bool {
+        self.is_collected.load(Ordering::Acquire)
+    }
 }
 
 /// Adds what has changed. Returns false if that fails, or takes too long. It then continues without the caller.
 pub async fn update(app: &Arc<App>) -> bool {
-    update_names(app).await && timeout(STORE_WAIT_MAX, read_store(app)).await == Ok(true)
+    update_names(app).await && timeout(patience(STORE_WAIT_MAX), read_store(app)).await == Ok(true)
 }
 
 /// Like [`update`], without sizes and last uses.
 pub async fn update_names(app: &Arc<App>) -> bool {
-    timeout(HISTORY_WAIT_MAX, read_history(app)).await == Ok(true)
+    timeout(patience(HISTORY_WAIT_MAX), read_history(app)).await == Ok(true)
 }
 
 async fn read_history(app: &Arc<App>) -> bool {
@@ -51,6 +58,7 @@ async fn read_history(app: &Arc<App>) -> bool {
     let shared = Arc::clone(app);
     detached(async move {
         *sequence = Some(history::read(&shared, *sequence).await?);
+        shared.listings.cached_packages.is_collected.store(true, Ordering::Release);
         Ok(true)
     })
     .await

@@ -1,5 +1,7 @@
 //! `/upstream/{upstream}/{name}?tab=dependents`: own crates that need a mirrored one.
 
+use std::time::Duration;
+
 use cratekeeper_cluster::Dependent;
 use cratekeeper_domain::format::ranges::Choices;
 use cratekeeper_domain::{CanonicalName, Format, StreamId, UpstreamCrateId, Version, Visibility};
@@ -16,6 +18,8 @@ use crate::visit::Visit;
 
 /// Number of crates on a page. Their descriptions need space.
 const ROWS_MAX: usize = 25;
+/// Time for which the tab waits for the first survey of a node. Without one, it can only show an error.
+const FIRST_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// Lists the crates that the visitor can see.
 pub(super) async fn list(
@@ -28,7 +32,12 @@ pub(super) async fn list(
     let versions: Vec<Version> = usable.map(|(_, (version, _))| version.clone()).collect();
 
     let stream = StreamId::Upstream(krate.clone());
-    let users = Verdicts::recent(&visit.app, visit.visibility()).await.users_of(&stream)?;
+    let mut verdicts = Verdicts::recent(&visit.app, visit.visibility()).await;
+    if verdicts.require_survey().is_err() {
+        (verdicts, _) =
+            Verdicts::within(&visit.app, visit.visibility(), Some(FIRST_WAIT_MAX)).await;
+    }
+    let users = verdicts.users_of(&stream)?;
     let number = visit.parameter("page").unwrap_or_default();
     let address = format!("/upstream/{krate}?tab=dependents&page=");
     visit
