@@ -103,7 +103,7 @@ fn is_digit(sign: char) -> bool {
 fn number(digits: &str) -> Vec<i16> {
     let significant = digits.trim_start_matches('0');
     let length = i16::try_from(significant.len()).unwrap_or(i16::MAX);
-    [vec![length], letters(significant)].concat()
+    [length].into_iter().chain(significant.bytes().map(i16::from)).chain([0]).collect()
 }
 
 fn letters(text: &str) -> Vec<i16> {

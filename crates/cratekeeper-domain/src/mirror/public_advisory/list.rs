@@ -4,9 +4,11 @@
 //! severity, ranges, aliases, weaknesses, summary, and `unimportant` if it is. A package of a distribution follows its release and a space.
 //! Lines are sorted. A withdrawn report has a line without a package, so that an older state of it is recognized.
 
+use std::cell::RefCell;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Read;
 use std::ops::Range;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use sha2::{Digest, Sha256};
@@ -27,6 +29,11 @@ const BLOCK_BYTES: usize = 16 * 1024;
 /// A list of short versions such as `"1"` grows to twice its size.
 const BLOCK_BYTES_MAX: u64 = 4 * OSV_DISTRIBUTION_REPORT_BYTES_MAX;
 const COMPRESSION_LEVEL: i32 = 1;
+
+thread_local! {
+    /// The block that this thread has unpacked last, and its text. Searches in the order of names need it many times in a row.
+    static LAST_BLOCK: RefCell<(Vec<u8>, Rc<str>)> = RefCell::default();
+}
 
 /// Cheap to clone. It contains its stored form, so neither reading nor writing that needs a copy.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -109,8 +116,11 @@ impl PublicAdvisories {
         let mut found = Vec::new();
         for block in &blocks[start..] {
             let text = self.text(block);
-            let lines = text.lines().filter(|line| line.starts_with(prefix));
-            found.extend(lines.filter_map(parse));
+            // Most packages have no advisory, and this is faster than splitting lines.
+            if text.contains(prefix) {
+                let lines = text.lines().filter(|line| line.starts_with(prefix));
+                found.extend(lines.filter_map(parse));
+            }
             if block.last != lowest && !block.last.starts_with(prefix) {
                 break;
             }
@@ -171,8 +181,19 @@ impl PublicAdvisories {
     }
 
     /// Each block was packed here or unpacked before, so this cannot fail.
-    fn text(&self, block: &Block) -> String {
-        unpack(&self.bytes[block.place.clone()]).unwrap_or_default()
+    fn text(&self, block: &Block) -> Rc<str> {
+        let packed = &self.bytes[block.place.clone()];
+        LAST_BLOCK.with_borrow_mut(|last| {
+            if last.0 == packed {
+                return Rc::clone(&last.1);
+            }
+
+            let text = Rc::<str>::from(unpack(packed).unwrap_or_default());
+            if text.len().max(packed.len()) <= 2 * BLOCK_BYTES {
+                *last = (packed.to_vec(), Rc::clone(&text));
+            }
+            text
+        })
     }
 }
 

@@ -1,5 +1,6 @@
 //! Reads what the OSV database exports: reports in JSON, and the lines of its list of changes.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
@@ -87,20 +88,26 @@ struct Json<'file> {
     summary: Option<String>,
     #[serde(borrow)]
     details: Option<&'file RawValue>,
-    affected: Option<Vec<Affected>>,
+    #[serde(borrow)]
+    affected: Option<Vec<Affected<'file>>>,
     database_specific: Option<Specific>,
 }
 
 #[derive(Deserialize)]
-struct Affected {
+struct Affected<'file> {
     package: Option<Package>,
     ranges: Option<Vec<ReportedRange>>,
-    versions: Option<Vec<String>>,
+    #[serde(borrow)]
+    versions: Option<Vec<ListedVersion<'file>>>,
     #[serde(default)]
     severity: Value,
     ecosystem_specific: Option<Specific>,
     database_specific: Option<Specific>,
 }
+
+/// A report of a distribution can list thousands, so they are not copied.
+#[derive(Deserialize)]
+struct ListedVersion<'file>(#[serde(borrow)] Cow<'file, str>);
 
 #[derive(Deserialize)]
 struct Package {
@@ -125,7 +132,10 @@ struct Specific {
 
 impl Report {
     pub(super) fn parse(ecosystem: Ecosystem, file: &[u8]) -> Result<Report, Rejection> {
-        let json: Json<'_> = match serde_json::from_slice(file) {
+        // It is faster to validate the entire text than each string in it. But invalid bytes in an unused field must not hide a report.
+        let parsed = str::from_utf8(file)
+            .map_or_else(|_| serde_json::from_slice(file), serde_json::from_str);
+        let json: Json<'_> = match parsed {
             Ok(json) => json,
             Err(error) => return invalid(format!("invalid JSON: {}", shown(&error.to_string()))),
         };
@@ -176,7 +186,7 @@ impl Json<'_> {
             return invalid(format!("it names more than {OSV_PACKAGES_MAX} packages"));
         }
         by_package.retain(|name, advisory| is_name(name) && !advisory.ranges.is_empty());
-        let is_other = |it: &Affected| it.package.is_some() && it.name(ecosystem).is_none();
+        let is_other = |it: &Affected<'_>| it.package.is_some() && it.name(ecosystem).is_none();
         if by_package.is_empty() && !all.iter().any(is_other) {
             return invalid("it names no version of a package");
         }
@@ -199,12 +209,12 @@ impl Json<'_> {
     fn hijacked_release(
         &self,
         ecosystem: Ecosystem,
-        affected: &Affected,
+        affected: &Affected<'_>,
         details: &str,
     ) -> Option<AdvisoryVersion> {
         let is_hijack = self.id.starts_with("PYSEC-") && details.contains(HIJACK);
         let listed = affected.versions.as_ref().filter(|all| is_hijack && all.len() == 1)?;
-        AdvisoryVersion::parse(ecosystem, listed.first()?)
+        AdvisoryVersion::parse(ecosystem, &listed.first()?.0)
     }
 
     /// Single words are not enough: many ordinary flaws let an attacker run "malicious code".
@@ -222,7 +232,7 @@ impl Json<'_> {
     }
 
     /// Adds the rating, and what distributions and RustSec write about one package.
-    fn specialize(&self, general: &PublicAdvisory, affected: &Affected) -> PublicAdvisory {
+    fn specialize(&self, general: &PublicAdvisory, affected: &Affected<'_>) -> PublicAdvisory {
         let mut advisory = general.clone();
         let absent = Specific::default();
         let database = affected.database_specific.as_ref().unwrap_or(&absent);
@@ -287,7 +297,7 @@ impl Json<'_> {
     }
 }
 
-impl Affected {
+impl Affected<'_> {
     /// Returns the name in the list, or `None` if it does not keep this package.
     fn name(&self, ecosystem: Ecosystem) -> Option<String> {
         let package = self.package.as_ref()?;
@@ -332,7 +342,7 @@ impl Affected {
         }
         let listed = self.versions.iter().flatten();
         let others: BTreeSet<AdvisoryVersion> = listed
-            .filter_map(|text| AdvisoryVersion::parse(ecosystem, text))
+            .filter_map(|ListedVersion(text)| AdvisoryVersion::parse(ecosystem, text))
             .filter(|version| !ranges.iter().any(|range| range.contains(version)))
             .collect();
         ranges.extend(others.into_iter().map(AffectedRange::only));

@@ -61,6 +61,28 @@ fn events_in_any_order_become_ranges() {
 }
 
 #[test]
+fn a_search_never_gets_the_block_of_another_list() {
+    let lists = ["MAL-1", "MAL-2"].map(|id| (id, list(&[malware(id, EARLY, "pad")])));
+    for (id, known) in [0, 0, 1, 0].map(|place| &lists[place]) {
+        assert_eq!(known.about(Format::Npm, "pad")[0].id, *id);
+        assert!(known.about(Format::Npm, "ad").is_empty());
+    }
+}
+
+#[test]
+fn escapes_and_unused_invalid_bytes_hide_no_report() {
+    let mut content = report("MAL-1", EARLY, "pad", json!({"versions": ["1.0.0"]}));
+    content["credits"] = json!("?");
+    let escaped = content.to_string().replace("1.0.0", r"\u0031.0.0");
+    for replacement in [b'?', 0xff] {
+        let bytes = escaped.bytes().map(|byte| if byte == b'?' { replacement } else { byte });
+        let mut update = AdvisoryUpdate::new(Format::Npm, PublicAdvisories::default());
+        update.add("file", &Vec::from_iter(bytes)).unwrap();
+        assert!(update.finish().unwrap().list.about(Format::Npm, "pad")[0].affects("1.0.0"));
+    }
+}
+
+#[test]
 fn listed_versions_count_in_addition_to_ranges() {
     let mut affected = events(json!([{"introduced": "0.7.29"}, {"fixed": "0.7.30"}]));
     affected["versions"] = json!(["0.7.29", "1.0.0", "v1.0.0", "2.0.0-rc.01"]);
