@@ -96,16 +96,21 @@ impl Sbom {
     /// Returns the types of which most entries are unchecked. An empty one stands for programs and entries without a type, if they are most of the list.
     /// Guesses do not count, because another list can settle them.
     pub fn unchecked_kinds(&self) -> Vec<&str> {
+        self.unchecked_kinds_with(self.components().map(|it| it.unchecked().is_some()))
+    }
+
+    /// Like [`Sbom::unchecked_kinds`], for a caller that knows whether each component is unchecked.
+    pub fn unchecked_kinds_with(&self, flags: impl Iterator<Item = bool>) -> Vec<&str> {
         // In a compiled program, the main module of Go usually has no version.
         let is_compiled = self.components().any(|it| it.kind == "golang" && it.name == GO_LIBRARY);
         let is_program = |kind| PROGRAM_KINDS.contains(&kind) || (is_compiled && kind == "golang");
 
         let mut counts =
             BTreeMap::from([("", (u64::from(self.nameless), u64::from(self.packages())))]);
-        for entry in self.components().filter(|it| !it.is_file()) {
+        for (entry, is_unchecked) in self.components().zip(flags).filter(|(it, _)| !it.is_file()) {
             let kind = if is_program(&entry.kind) { "" } else { &entry.kind };
             let (unchecked, all) = counts.entry(kind).or_default();
-            *unchecked += u64::from(entry.unchecked().is_some() && !entry.is_guess());
+            *unchecked += u64::from(is_unchecked && !entry.is_guess());
             *all += u64::from(!kind.is_empty());
         }
 

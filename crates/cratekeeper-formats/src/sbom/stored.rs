@@ -6,6 +6,7 @@ use std::io::{self, Read, Write};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 use super::{Component, OperatingSystem, SBOM_BYTES_MAX, Sbom};
@@ -16,13 +17,13 @@ const VERSION: u32 = 1;
 const JSON_BYTES_MAX: u64 = 4 * SBOM_BYTES_MAX as u64;
 
 #[derive(Serialize, Deserialize)]
-struct StoredList {
+struct StoredList<Licenses> {
     version: u32,
     systems: BTreeSet<OperatingSystem>,
     without_url: u32,
-    components: Vec<(Component, BTreeSet<String>)>,
+    components: Vec<(Component, Licenses)>,
     /// Entries with a name, but no package URL. 0.5.0 lacks this field and could not hide them, so `without_url` counts them, too.
-    others: Option<Vec<(Component, BTreeSet<String>)>>,
+    others: Option<Vec<(Component, Licenses)>>,
 }
 
 impl Sbom {
@@ -42,16 +43,30 @@ impl Sbom {
     }
 
     pub fn from_stored(bytes: &[u8]) -> io::Result<Sbom> {
-        let mut json = Vec::new();
-        let mut decoder = GzDecoder::new(bytes).take(JSON_BYTES_MAX);
-        decoder.read_to_end(&mut json)?;
+        Sbom::decode(bytes, |licenses| licenses)
+    }
 
-        let list: StoredList = serde_json::from_slice(&json)?;
+    /// Faster than [`Sbom::from_stored`], and enough for a comparison with advisories.
+    pub fn from_stored_without_licenses(bytes: &[u8]) -> io::Result<Sbom> {
+        Sbom::decode(bytes, |_: IgnoredAny| BTreeSet::new())
+    }
+
+    fn decode<L: DeserializeOwned>(
+        bytes: &[u8],
+        to_set: impl Fn(L) -> BTreeSet<String>,
+    ) -> io::Result<Sbom> {
+        // It is faster to validate the entire text than each string in it.
+        let mut json = String::new();
+        let mut decoder = GzDecoder::new(bytes).take(JSON_BYTES_MAX);
+        decoder.read_to_string(&mut json)?;
+
+        let list: StoredList<L> = serde_json::from_str(&json)?;
         if list.version != VERSION {
             return Err(io::Error::other("a newer release has stored this list"));
         }
+        let entries = list.components.into_iter();
         let mut sbom = Sbom {
-            components: list.components.into_iter().collect(),
+            components: entries.map(|(it, licenses)| (it, to_set(licenses))).collect(),
             systems: list.systems,
             nameless: list.without_url,
         };
@@ -60,7 +75,7 @@ impl Sbom {
         }
         for (component, licenses) in list.others.into_iter().flatten() {
             sbom.nameless = sbom.nameless.saturating_sub(1);
-            sbom.add(component, licenses);
+            sbom.add(component, to_set(licenses));
         }
         Ok(sbom)
     }

@@ -211,4 +211,6 @@ fn the_stored_form_never_changes() {
     let unpacked = std::io::read_to_string(flate2::read::GzDecoder::new(&stored[..]));
     assert_eq!(unpacked.unwrap(), json);
     assert_eq!(Sbom::from_stored(&stored).unwrap(), both);
+    both.components.values_mut().for_each(|licenses| licenses.clear());
+    assert_eq!(Sbom::from_stored_without_licenses(&stored).unwrap(), both);
 }

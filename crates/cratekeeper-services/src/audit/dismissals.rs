@@ -36,6 +36,7 @@ impl Dismissals {
     }
 
     /// Returns a dismissal that names one of the IDs of a finding.
+    #[inline]
     pub fn covering(&self, finding: &Finding) -> Option<&RecordedDismissal> {
         self.0.iter().find(|it| {
             (it.as_administrator || !finding.is_malware())

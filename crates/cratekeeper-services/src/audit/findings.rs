@@ -38,7 +38,7 @@ pub fn findings_of(osv: &Osv, component: &Component) -> Vec<Finding> {
     findings_among(&advisories_of(osv, component), component)
 }
 
-/// Returns the advisories about all versions of a component.
+/// Returns the advisories about all versions of a component. Many calls are fastest in the order of names.
 pub fn advisories_of(osv: &Osv, component: &Component) -> Vec<PublicAdvisory> {
     let (distribution, name) = (component.distribution(), component.advisory_name());
     let about = |name: &str| Some(osv.about_component(component.ecosystem()?, distribution, name));
@@ -53,9 +53,16 @@ pub fn advisories_of(osv: &Osv, component: &Component) -> Vec<PublicAdvisory> {
 
 /// Like [`findings_of`], for callers that compare many versions with the same advisories.
 pub fn findings_among(advisories: &[PublicAdvisory], component: &Component) -> Vec<Finding> {
+    if advisories.is_empty() {
+        return Vec::new();
+    }
+
     let version = component.advisory_version().unwrap_or(NO_VERSION);
     let installed = component.ecosystem().and_then(|it| AdvisoryVersion::parse(it, version));
-    let affecting = advisories.iter().filter(|advisory| advisory.affects(version));
+    let affecting = advisories.iter().filter(|advisory| match &installed {
+        Some(parsed) => advisory.includes(parsed),
+        None => advisory.affects(version),
+    });
     affecting.map(|advisory| Finding::new(advisory, component, installed.as_ref())).collect()
 }
 

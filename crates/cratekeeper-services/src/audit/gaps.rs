@@ -64,6 +64,15 @@ impl Gap {
 
     /// Returns the gaps that follow from the contents of one list. They never change.
     pub fn in_list(list: &Sbom, origin: Option<SbomOrigin>) -> Vec<Gap> {
+        Gap::in_list_with(list, origin, list.components().map(|it| it.unchecked().is_some()))
+    }
+
+    /// Like [`Gap::in_list`], for a caller that knows whether each component is unchecked.
+    pub(super) fn in_list_with(
+        list: &Sbom,
+        origin: Option<SbomOrigin>,
+        unchecked: impl Iterator<Item = bool>,
+    ) -> Vec<Gap> {
         let mut gaps = Vec::new();
         if list.packages() == 0 {
             gaps.push(Gap::Empty(origin));
@@ -88,8 +97,10 @@ impl Gap {
         gaps.extend(marked(Doubt::Unreadable).any(is_archive).then_some(Gap::UnreadableArchive));
         // One such gap is enough, because the notes of an audit name all entries.
         if gaps.is_empty() {
-            let kind = list.unchecked_kinds().pop().map(|it| Gap::UncheckedKind(it.to_owned()));
-            gaps.extend(kind.or(file(Doubt::UncheckedFile).map(Gap::UncheckedFile)));
+            let kind = list.unchecked_kinds_with(unchecked).pop().map(str::to_owned);
+            gaps.extend(
+                kind.map(Gap::UncheckedKind).or(file(Doubt::UncheckedFile).map(Gap::UncheckedFile)),
+            );
         }
         gaps
     }
@@ -133,29 +144,29 @@ impl Gap {
 
     fn describe(&self) -> (&'static str, String) {
         let list = |origin: Option<SbomOrigin>| match origin {
-            Some(origin) => format!("The {}'s list of contents", origin.as_str()),
-            None => "The list of contents".to_owned(),
+            Some(origin) => format!("The {}'s SBOM", origin.as_str()),
+            None => "The SBOM".to_owned(),
         };
         match self {
-            Gap::NoList => ("no_list", "There is no list of contents. Upload one with `cratekeeper sbom upload`.".to_owned()),
+            Gap::NoList => ("no_list", "There is no SBOM. Upload one with `cratekeeper sbom upload`.".to_owned()),
             Gap::NoManifest => ("no_list", "The index names this platform, but the registry does not have it.".to_owned()),
             Gap::NoWorker => ("no_list", "No worker has listed the contents of the image yet. If none runs, start `cratekeeper sbom worker`, or upload an SBOM of the entire image.".to_owned()),
             Gap::AwaitsWorker => ("no_list", "The worker has not listed the contents of the image yet.".to_owned()),
             Gap::WorkerFailed(reason) => ("worker_failed", format!("The worker cannot list the contents of the image: {reason}")),
             Gap::Unreadable(origin) => ("unreadable_list", format!("{} cannot be read from blob storage. The log of the node has the cause.", list(Some(*origin)))),
             Gap::Dependencies => ("unreadable_list", "The versions of direct dependencies cannot be read from blob storage. Ask again in a moment.".to_owned()),
-            Gap::TooManyPackages => ("unreadable_list", "The lists of all platforms together are too large. Audit this platform by its digest.".to_owned()),
-            Gap::Empty(Some(SbomOrigin::Worker)) => ("empty_list", "The worker's list of contents is empty. Keep the package database in the image, or build Rust programs with `cargo auditable`.".to_owned()),
+            Gap::TooManyPackages => ("unreadable_list", "The SBOMs of all platforms together are too large. Audit this platform by its digest.".to_owned()),
+            Gap::Empty(Some(SbomOrigin::Worker)) => ("empty_list", "The worker's SBOM is empty. Keep the package database in the image, or build Rust programs with `cargo auditable`.".to_owned()),
             Gap::Empty(origin) => ("empty_list", format!("{} is empty.", list(*origin))),
             Gap::NothingComparable(origin) => ("empty_list", format!("{} has no package that can be compared with advisories.", list(*origin))),
-            Gap::UncheckedKind(kind) if kind.is_empty() => ("unchecked_entries", "Most entries of a list have no package URL, or come from no registry.".to_owned()),
-            Gap::UncheckedKind(kind) => ("unchecked_entries", format!("Most `{kind}` packages of a list lack an exact version or a supported ecosystem.")),
+            Gap::UncheckedKind(kind) if kind.is_empty() => ("unchecked_entries", "Most entries of an SBOM have no package URL, or come from no registry.".to_owned()),
+            Gap::UncheckedKind(kind) => ("unchecked_entries", format!("Most `{kind}` packages of an SBOM lack an exact version or a supported ecosystem.")),
             Gap::UncheckedFile(name) => ("unchecked_entries", format!("`{name}` is empty, or most of its packages of one type cannot be checked.")),
             Gap::UnreadableArchive => ("unchecked_entries", "syft cannot read a Java archive in the image. Repair or remove that file.".to_owned()),
-            Gap::OldList => ("unchecked_entries", "Cratekeeper 0.5.0 has left entries out of a list. Send its files again with a newer CLI.".to_owned()),
+            Gap::OldList => ("unchecked_entries", "Cratekeeper 0.5.0 has left entries out of an SBOM. Send its files again with a newer CLI.".to_owned()),
             Gap::GuessedGroups => ("unchecked_entries", "The groups of some JARs are guessed, or were listed by Cratekeeper 0.5.0. Add the SBOM that Maven or Gradle writes, with `cratekeeper sbom upload` or as another file. JARs that no build names need a dismissal of `unchecked`.".to_owned()),
-            Gap::GuessedSources => ("unchecked_entries", "A list names no source packages, which the advisories of distributions are about. Create it with syft or trivy.".to_owned()),
-            Gap::NoSystemPackages(distribution) => ("empty_list", format!("A list of contents names {distribution}, but none of its packages.")),
+            Gap::GuessedSources => ("unchecked_entries", "An SBOM names no source packages, which the advisories of distributions are about. Create it with syft or trivy.".to_owned()),
+            Gap::NoSystemPackages(distribution) => ("empty_list", format!("An SBOM names {distribution}, but none of its packages.")),
             Gap::UnknownDistribution(system) => ("unknown_distribution", format!("The packages of the distribution `{system}` were not checked. The registry has advisories only for numbered releases of Debian, Ubuntu and Alpine.")),
             Gap::Advisories(ecosystem, distribution, coverage) => {
                 let release = distribution.map_or(ecosystem.to_string(), |it| it.to_string());

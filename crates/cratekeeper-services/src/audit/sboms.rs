@@ -58,7 +58,7 @@ impl Sboms {
         if *self.indexed.borrow() < revision {
             // This wakes the thread, but is not a request.
             self.requested.send_modify(|_| {});
-            wait_until(&self.indexed, revision, self.patience()).await;
+            wait_until(&self.indexed, revision, self.wait_max()).await;
         }
     }
 
@@ -72,7 +72,7 @@ impl Sboms {
         wait_until(&self.served, ticket, limit).await
     }
 
-    fn patience(&self) -> Duration {
+    fn wait_max(&self) -> Duration {
         if self.has_many_lists.load(Ordering::Relaxed) { WAIT_MAX } else { SMALL_WAIT_MAX }
     }
 }

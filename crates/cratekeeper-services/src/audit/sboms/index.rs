@@ -17,13 +17,15 @@ const ENTRIES_MAX: usize = 100_000_000;
 
 /// The advisories of an ecosystem, or of one release of a distribution.
 pub(super) type Section = (Ecosystem, Option<Distribution>);
+/// The name under which advisories list a component.
+pub(super) type ListedName<'a> = (Option<Section>, &'a str);
 /// Sentences about the gaps of a list name its origin, so that is a part of the key.
 pub(super) type ListKey = (Checksum, SbomOrigin);
 
 #[derive(Default)]
 pub(super) struct Index {
-    /// By number, each with the count of the lists that name it.
-    components: Vec<(Arc<Component>, u32)>,
+    /// By number.
+    components: Vec<Slot>,
     numbers: HashMap<Arc<Component>, usize>,
     /// Numbers of components that no list names anymore.
     free: Vec<usize>,
@@ -31,9 +33,21 @@ pub(super) struct Index {
     pub(super) lists: HashMap<ListKey, IndexedList>,
 }
 
+/// A component, and the facts about it that are too expensive to compute for each list.
+struct Slot {
+    component: Arc<Component>,
+    /// Number of the lists that name it.
+    lists: u32,
+    section: Option<Section>,
+    is_unchecked: bool,
+}
+
+/// A set of numbers, as the differences between them in LEB128.
+#[derive(Default)]
+pub(super) struct Row(Box<[u8]>);
+
 pub(super) struct IndexedList {
-    /// The differences between its sorted numbers, in LEB128.
-    row: Box<[u8]>,
+    pub(super) row: Row,
     pub(super) gaps: Vec<Gap>,
     pub(super) sections: Vec<Section>,
     pub(super) names_system: bool,
@@ -66,7 +80,10 @@ impl Sboms {
     ) -> Result<Mentions, ReadError> {
         let rows = cluster.all_sboms()?;
         let index = self.index.read();
-        let wanted = Vec::from_iter(index.components.iter().map(|(it, _)| is_wanted(it)));
+        let mut wanted = vec![false; index.end()];
+        for (_, number) in index.by_name(0..index.end()) {
+            wanted[number] = is_wanted(index.component(number));
+        }
 
         let mut mentions = Mentions::default();
         for (package, release, sboms) in rows {
@@ -74,7 +91,7 @@ impl Sboms {
             for (origin, stored) in sboms.lists() {
                 match index.lists.get(&(stored.list.checksum, origin)) {
                     Some(list) => {
-                        found.extend(list.numbers().filter(|number| wanted[*number]));
+                        found.extend(list.row.numbers().filter(|number| wanted[*number]));
                         mentions.with_guesses.extend(list.has_guesses.then(|| package.clone()));
                     }
                     None => mentions.unread.push(package.clone()),
@@ -91,7 +108,22 @@ impl Sboms {
 
 impl Index {
     pub(super) fn component(&self, number: usize) -> &Arc<Component> {
-        &self.components[number].0
+        &self.components[number].component
+    }
+
+    pub(super) fn section(&self, number: usize) -> Option<Section> {
+        self.components[number].section
+    }
+
+    /// Sorts numbers like the advisories about their components, so that a search unpacks each block of those once.
+    pub(super) fn by_name(
+        &self,
+        numbers: impl Iterator<Item = usize>,
+    ) -> Vec<(ListedName<'_>, usize)> {
+        let name = |number| (self.section(number), self.component(number).advisory_name());
+        let mut named = Vec::from_iter(numbers.map(|number| (name(number), number)));
+        named.sort_unstable();
+        named
     }
 
     /// Returns one more than the highest number.
@@ -105,13 +137,14 @@ impl Index {
 
     /// Adds a list that the index does not have.
     pub(super) fn add(&mut self, key: ListKey, list: &Sbom) {
-        let numbers = BTreeSet::from_iter(list.components().map(|it| self.intern(it)));
+        let numbers = Vec::from_iter(list.components().map(|it| self.intern(it)));
         self.entries += numbers.len();
 
-        let sections = BTreeSet::from_iter(list.components().filter_map(section_of));
+        let sections = BTreeSet::from_iter(numbers.iter().filter_map(|it| self.section(*it)));
+        let unchecked = numbers.iter().map(|it| self.components[*it].is_unchecked);
         let indexed = IndexedList {
-            row: encode_row(numbers),
-            gaps: Gap::in_list(list, Some(key.1)),
+            gaps: Gap::in_list_with(list, Some(key.1), unchecked),
+            row: Row::new(numbers),
             sections: Vec::from_iter(sections),
             has_guesses: list.components().any(Component::is_guess),
             names_system: !list.systems().is_empty(),
@@ -121,8 +154,8 @@ impl Index {
 
     pub(super) fn retain(&mut self, keeps: impl Fn(&ListKey) -> bool) {
         for (_, list) in self.lists.extract_if(|key, _| !keeps(key)) {
-            for number in list.numbers() {
-                let (component, lists) = &mut self.components[number];
+            for number in list.row.numbers() {
+                let Slot { component, lists, .. } = &mut self.components[number];
                 *lists -= 1;
                 self.entries -= 1;
                 if *lists == 0 {
@@ -135,24 +168,44 @@ impl Index {
 
     fn intern(&mut self, component: &Component) -> usize {
         if let Some(&number) = self.numbers.get(component) {
-            self.components[number].1 += 1;
+            self.components[number].lists += 1;
             return number;
         }
 
         let shared = Arc::new(component.clone());
         let number = self.free.pop().unwrap_or(self.end());
         self.numbers.insert(Arc::clone(&shared), number);
+        let (section, is_unchecked) = (section_of(component), component.unchecked().is_some());
+        let new = Slot { component: shared, lists: 1, section, is_unchecked };
         match self.components.get_mut(number) {
-            Some(slot) => *slot = (shared, 1),
-            None => self.components.push((shared, 1)),
+            Some(slot) => *slot = new,
+            None => self.components.push(new),
         }
         number
     }
 }
 
-impl IndexedList {
+impl Row {
+    pub(super) fn new(mut numbers: Vec<usize>) -> Row {
+        numbers.sort_unstable();
+        numbers.dedup();
+
+        let mut row = Vec::new();
+        let mut last = 0;
+        for number in numbers {
+            let mut rest = number - last;
+            while rest >= 0x80 {
+                row.push(rest.to_le_bytes()[0] | 0x80);
+                rest >>= 7;
+            }
+            row.push(rest.to_le_bytes()[0]);
+            last = number;
+        }
+        Row(row.as_slice().into())
+    }
+
     pub(super) fn numbers(&self) -> impl Iterator<Item = usize> {
-        let mut bytes = self.row.iter();
+        let mut bytes = self.0.iter();
         let mut number = 0;
         iter::from_fn(move || {
             for (place, byte) in bytes.by_ref().enumerate() {
@@ -164,21 +217,6 @@ impl IndexedList {
             None
         })
     }
-}
-
-fn encode_row(numbers: BTreeSet<usize>) -> Box<[u8]> {
-    let mut row = Vec::new();
-    let mut last = 0;
-    for number in numbers {
-        let mut rest = number - last;
-        while rest >= 0x80 {
-            row.push(rest.to_le_bytes()[0] | 0x80);
-            rest >>= 7;
-        }
-        row.push(rest.to_le_bytes()[0]);
-        last = number;
-    }
-    row.into()
 }
 
 #[cfg(test)]
@@ -201,7 +239,7 @@ mod tests {
 
     fn read(index: &Index, name: u8) -> Sbom {
         let mut list = Sbom::default();
-        for number in index.lists[&key(name)].numbers() {
+        for number in index.lists[&key(name)].row.numbers() {
             list.add(Component::clone(index.component(number)), []);
         }
         list

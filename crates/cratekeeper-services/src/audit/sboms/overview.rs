@@ -49,13 +49,48 @@ enum Status {
     Counted,
 }
 
+/// The parts of a finding that counting needs. Thousands of images can share thousands of findings, so counting reads no text.
+#[derive(Clone, Copy)]
+struct FindingKey {
+    /// Position in [`Tally::advisories`].
+    advisory: usize,
+    rank: Rank,
+    is_folded: bool,
+}
+
 /// A finding in a release of a package.
 #[derive(Clone, Copy)]
 struct Occurrence<'a> {
     status: Status,
+    rank: Rank,
     finding: &'a Finding,
     component: &'a Component,
     release: &'a str,
+}
+
+/// The verdict on some findings, and whether any of them counts.
+type Outcome = (ReleaseVerdict, bool);
+
+/// Counts the advisories of one package after another.
+#[derive(Default)]
+struct Tally<'a> {
+    /// Whether folded findings count like the others.
+    all: bool,
+    /// Those of the current package.
+    dismissals: Dismissals,
+    positions: HashMap<&'a str, usize>,
+    /// Each ID, with its worst finding in the current package.
+    advisories: Vec<(&'a str, Option<Occurrence<'a>>)>,
+    /// Positions of the advisories that have one.
+    found: Vec<usize>,
+}
+
+/// What one overview remembers about an affected component.
+#[derive(Clone, Default)]
+struct ComponentMemo<'a> {
+    keys: Option<Box<[FindingKey]>>,
+    /// The last package that contained it.
+    last: Option<(&'a SurveyedPackage, Outcome)>,
 }
 
 impl Verdicts {
@@ -63,12 +98,14 @@ impl Verdicts {
     pub fn overview(&self, query: &OverviewQuery) -> Result<AuditOverview, ReadError> {
         let mut sums = ReleaseCounts::default();
         let mut rows = Vec::new();
+        let mut tally = Tally { all: query.all, ..Tally::default() };
+        let mut memos = vec![ComponentMemo::default(); self.survey.affected.len()];
         for package in &self.survey.packages {
             if !self.is_selected(&package.id, query)? {
                 continue;
             }
 
-            let (ranks, mut row) = summarize(self, package, query.all)?;
+            let (ranks, mut row) = summarize(self, package, &mut tally, &mut memos)?;
             sums.in_use += row.releases.in_use;
             sums.affected += row.releases.affected;
             sums.unchecked += row.releases.unchecked;
@@ -78,7 +115,7 @@ impl Verdicts {
             let problems = self.problems(&package.id)?;
             row.problems = problems.len();
             let unchecked = row.releases.unchecked + row.releases.unchecked_dismissed;
-            let worst = ranks.first().copied();
+            let worst = ranks.iter().max().copied();
             let has_kind = |kind: &str| match kind {
                 "vulnerable" if ranks.iter().any(|(is_malware, _)| !is_malware) => true,
                 "unchecked" if unchecked > 0 => true,
@@ -117,68 +154,48 @@ impl Verdicts {
     }
 }
 
-/// Returns the ranks of the findings of a package, the highest first, and its row.
+/// Returns the ranks of the findings of a package, and its row.
 fn summarize<'a>(
     verdicts: &'a Verdicts,
     package: &'a SurveyedPackage,
-    all: bool,
+    tally: &mut Tally<'a>,
+    memos: &mut [ComponentMemo<'a>],
 ) -> Result<(Vec<Rank>, PackageOverview), ReadError> {
-    let dismissals = &Dismissals::of(&verdicts.app.cluster, &package.id)?;
+    tally.dismissals = Dismissals::of(&verdicts.app.cluster, &package.id)?;
     let mut row = PackageOverview { package: package.id.to_string(), ..PackageOverview::default() };
     row.releases.in_use = package.releases.len();
     row.releases.not_in_use = package.not_in_use;
-    add_gaps(&mut row, package, dismissals);
+    add_gaps(&mut row, package, &tally.dismissals);
 
-    // An advisory keeps its worst finding.
-    let mut advisories: HashMap<&str, Occurrence<'_>> = HashMap::new();
-    let mut examine = |release, component, findings: &'a [Arc<Finding>]| {
-        let mut counts = false;
-        for finding in findings {
-            let status = Status::of(finding, dismissals, all);
-            let new = Occurrence { status, finding, component, release };
-            let known = advisories.entry(new.advisory()).or_insert(new);
-            if (known.status, known.rank()) < (status, new.rank()) {
-                *known = new;
-            }
-            counts |= status == Status::Counted;
-        }
-        (verdict(findings.iter().map(Arc::as_ref), false, dismissals), counts)
-    };
-
-    // Releases share most components, so each is examined once.
-    let mut by_position: HashMap<u32, (ReleaseVerdict, bool)> = HashMap::new();
     for release in &package.releases {
         let (name, mut worst) = (release.name.as_str(), (ReleaseVerdict::Clean, false));
-        for &position in &release.affected {
-            let affected = &verdicts.survey.affected[position as usize];
-            let first_time = || examine(name, &*affected.component, &affected.findings);
-            worst = worst.max(*by_position.entry(position).or_insert_with(first_time));
+        for position in release.affected.numbers() {
+            let (affected, memo) = (&verdicts.survey.affected[position], &mut memos[position]);
+            // Releases share most components, so each is examined once.
+            let outcome = match memo.last {
+                Some((last, known)) if std::ptr::eq(last, package) => known,
+                _ => {
+                    let keys = memo.keys.get_or_insert_with(|| tally.keys_of(&affected.findings));
+                    tally.examine(name, &affected.component, &affected.findings, keys)
+                }
+            };
+            memo.last = Some((package, outcome));
+            worst = worst.max(outcome);
         }
         for concern in verdicts.concerns(release)? {
-            worst = worst.max(examine(name, &concern.component, &concern.findings));
+            let keys = tally.keys_of(&concern.findings);
+            worst = worst.max(tally.examine(name, &concern.component, &concern.findings, &keys));
         }
 
         let (of_findings, is_affected) = worst;
         let has_gaps = release.gap.is_some() || !verdicts.is_current();
-        let of_release = of_findings.max(verdict([], has_gaps, dismissals));
+        let of_release = of_findings.max(verdict([], has_gaps, &tally.dismissals));
         if row.release.is_empty() || row.verdict < of_release {
             (row.verdict, row.release) = (of_release, name.to_owned());
         }
         row.releases.affected += usize::from(is_affected);
     }
-
-    let mut counted: Vec<Occurrence<'_>> = Vec::new();
-    for occurrence in advisories.into_values() {
-        match occurrence.status {
-            Status::Dismissed => row.dismissed += 1,
-            Status::Folded => row.folded += 1,
-            Status::Counted => counted.push(occurrence),
-        }
-    }
-    counted.sort_unstable_by_key(|it| Reverse((it.rank(), it.advisory())));
-    row.vulnerabilities = counted.len();
-    row.worst = Vec::from_iter(counted.iter().take(DETAILS_MAX).map(|it| it.to_api()));
-    Ok((counted.iter().map(|it| it.rank()).collect(), row))
+    Ok((tally.finish(&mut row), row))
 }
 
 fn add_gaps(row: &mut PackageOverview, package: &SurveyedPackage, dismissals: &Dismissals) {
@@ -196,36 +213,84 @@ fn add_gaps(row: &mut PackageOverview, package: &SurveyedPackage, dismissals: &D
     }
 }
 
-impl Status {
-    fn of(finding: &Finding, dismissals: &Dismissals, all: bool) -> Status {
-        if dismissals.covering(finding).is_some() {
-            Status::Dismissed
-        } else if finding.fold.is_some() && !all {
-            Status::Folded
-        } else {
-            Status::Counted
+impl<'a> Tally<'a> {
+    fn keys_of(&mut self, findings: &'a [Arc<Finding>]) -> Box<[FindingKey]> {
+        let keys = findings.iter().map(|finding| {
+            let id = finding.advisory.cve_or_id();
+            let advisory = *self.positions.entry(id).or_insert_with(|| {
+                self.advisories.push((id, None));
+                self.advisories.len() - 1
+            });
+            let rank = (finding.is_malware(), finding.advisory.rating());
+            FindingKey { advisory, rank, is_folded: finding.fold.is_some() }
+        });
+        keys.collect()
+    }
+
+    /// Adds findings to the current package.
+    fn examine(
+        &mut self,
+        release: &'a str,
+        component: &'a Component,
+        findings: &'a [Arc<Finding>],
+        keys: &[FindingKey],
+    ) -> Outcome {
+        let (pairs, mut counts) = (findings.iter().map(Arc::as_ref).zip(keys), false);
+        for (finding, &FindingKey { advisory, rank, is_folded }) in pairs.clone() {
+            let status = match self.dismissals.covering(finding) {
+                Some(_) => Status::Dismissed,
+                None if is_folded && !self.all => Status::Folded,
+                None => Status::Counted,
+            };
+            let (_, worst) = &mut self.advisories[advisory];
+            if worst.is_none() {
+                self.found.push(advisory);
+            }
+            if worst.is_none_or(|known| (known.status, known.rank) < (status, rank)) {
+                *worst = Some(Occurrence { status, rank, finding, component, release });
+            }
+            counts |= status == Status::Counted;
         }
+
+        let unfolded = pairs.filter(|(_, key)| !key.is_folded).map(|(finding, _)| finding);
+        (verdict(unfolded, false, &self.dismissals), counts)
+    }
+
+    /// Moves the findings of the current package into its row. Returns the ranks of those that count.
+    fn finish(&mut self, row: &mut PackageOverview) -> Vec<Rank> {
+        let (mut ranks, mut highest) = (Vec::new(), Vec::<(&str, Occurrence<'_>)>::new());
+        for position in self.found.drain(..) {
+            let (id, worst) = &mut self.advisories[position];
+            let Some(new) = worst.take() else { continue };
+            match new.status {
+                Status::Dismissed => row.dismissed += 1,
+                Status::Folded => row.folded += 1,
+                Status::Counted => {
+                    ranks.push(new.rank);
+                    let place =
+                        highest.partition_point(|(other, it)| (it.rank, *other) > (new.rank, *id));
+                    highest.insert(place, (*id, new));
+                    highest.truncate(DETAILS_MAX);
+                }
+            }
+        }
+
+        row.vulnerabilities = ranks.len();
+        row.worst = highest.into_iter().map(|(_, it)| it.to_api()).collect();
+        ranks
     }
 }
 
-impl<'a> Occurrence<'a> {
-    fn advisory(self) -> &'a str {
-        self.finding.advisory.cve_or_id()
-    }
-
-    fn rank(self) -> Rank {
-        (self.finding.is_malware(), self.finding.advisory.rating())
-    }
-
+impl Occurrence<'_> {
     fn to_api(self) -> OverviewFinding {
-        let severity = match self.rank() {
+        let severity = match self.rank {
             (true, _) => "malware",
             (false, rating) => rating.as_str(),
         };
         let name = self.component.advisory_name();
         let version = self.component.advisory_version().unwrap_or_default();
         OverviewFinding {
-            advisory: self.advisory().to_owned(),
+            advisory: self.finding.advisory.cve_or_id().to_owned(),
             severity: severity.to_owned(),
             unrated: self.finding.advisory.severity.is_none() && !self.finding.is_malware(),
             component: format!("{} {name} {version}", self.component.kind),

@@ -202,7 +202,7 @@ impl Rounds {
                 anyhow::ensure!(!index.read().is_full(), "the index in memory is full");
                 let (_, pieces) = app.store.read_cached(list.into(), None).await?;
                 let bytes: Vec<u8> = pieces.map_ok(Vec::from).try_concat().await?;
-                let decoded = Sbom::from_stored(&bytes)?;
+                let decoded = Sbom::from_stored_without_licenses(&bytes)?;
                 index.write().add(key, &decoded);
                 Ok(())
             };

@@ -1,6 +1,6 @@
 //! The findings and gaps of all releases in use at one moment, before dismissals and reading limits apply.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
@@ -8,10 +8,10 @@ use cratekeeper_domain::{AdvisoryVersion, ContentDigest, ImageName, PackageId, S
 use cratekeeper_formats::sbom::Component;
 use tokio::task::yield_now;
 
-use super::index::{Index, IndexedList, Section};
+use super::index::{Index, IndexedList, Row, Section};
 use crate::app::App;
 use crate::audit::findings::{Finding, Fold, advisories_of, findings_among};
-use crate::audit::gaps::{Gap, section_of};
+use crate::audit::gaps::Gap;
 use crate::audit::own::is_own;
 use crate::audit::problems::Examiner;
 use crate::audit::sboms::workers::Workers;
@@ -19,7 +19,8 @@ use crate::audit::verdict::{Dependencies, hash};
 use crate::releases::in_use::{PackageUse, UsedRelease};
 use crate::releases::platforms::ResolvedRelease;
 
-const UNREAD: &str = "This node has not read a list of contents yet, or cannot read it. If this lasts, its log has the cause.";
+const UNREAD: &str =
+    "This node has not read an SBOM yet, or cannot read it. If this lasts, its log has the cause.";
 /// With this many new events, it is cheaper to examine all dependencies again.
 const FOLLOWED_MAX: usize = 1_000;
 
@@ -54,8 +55,8 @@ pub(super) struct UsedPackage {
     pub(super) dependencies: Vec<Arc<Dependencies>>,
 }
 
-/// By the number of each component in use.
-pub(super) type Comparisons = HashMap<usize, Comparison>;
+/// By the number of each component. Only those in use have one.
+pub(super) type Comparisons = Vec<Option<Comparison>>;
 
 #[derive(Clone)]
 pub(super) struct Comparison {
@@ -98,7 +99,7 @@ pub(super) struct SurveyedRelease {
     pub(super) is_default: bool,
     pub(super) dependencies: Arc<Dependencies>,
     /// Positions in [`Survey::affected`].
-    pub(super) affected: Box<[u32]>,
+    pub(super) affected: Row,
     /// A sentence about its first gap.
     pub(super) gap: Option<String>,
 }
@@ -210,7 +211,7 @@ impl Usage {
         }
 
         if gap.is_none() && lists.iter().any(|list| list.has_guesses) {
-            let numbers = lists.iter().flat_map(|list| list.numbers());
+            let numbers = lists.iter().flat_map(|list| list.row.numbers());
             let components = Vec::from_iter(numbers.map(|number| &**index.component(number)));
             gap = Gap::of_guesses(components.into_iter()).map(|it| it.to_string());
         }
@@ -245,7 +246,10 @@ impl Survey {
             let mut releases = Vec::with_capacity(used.in_use.len());
             for (release, direct) in used.in_use.iter().zip(dependencies) {
                 let (lists, mut gap) = usage.lists_of(app, &index, id, release)?;
-                lists.iter().flat_map(|it| it.numbers()).for_each(|number| is_used[number] = true);
+                lists
+                    .iter()
+                    .flat_map(|it| it.row.numbers())
+                    .for_each(|number| is_used[number] = true);
                 for &section in lists.iter().flat_map(|list| &list.sections) {
                     let state = sections.entry(section).or_insert_with(|| state_of(app, section));
                     gap = gap.or_else(|| state.gap.as_ref().map(Gap::to_string));
@@ -257,7 +261,7 @@ impl Survey {
                     version: release.name.clone(),
                     is_default: release.is_default,
                     dependencies: Arc::clone(direct),
-                    affected: Box::default(),
+                    affected: Row::default(),
                     gap: gap.or_else(|| direct.gap.as_ref().map(Gap::to_string)),
                 });
             }
@@ -268,8 +272,8 @@ impl Survey {
 
         let mut affected = Vec::new();
         let mut positions = vec![None; index.end()];
-        for (number, position) in positions.iter_mut().enumerate() {
-            if let Some(comparison) = comparisons.get(&number)
+        for (known, position) in comparisons.iter().zip(&mut positions) {
+            if let Some(comparison) = known
                 && !comparison.findings.is_empty()
                 && !is_own(&app.cluster, &comparison.component)?
             {
@@ -279,8 +283,9 @@ impl Survey {
         }
 
         for (release, lists) in packages.iter_mut().flat_map(|it| &mut it.releases).zip(contents) {
-            let found = lists.iter().flat_map(|list| list.numbers()).filter_map(|it| positions[it]);
-            release.affected = BTreeSet::from_iter(found).into_iter().collect();
+            let numbers = lists.iter().flat_map(|list| list.row.numbers());
+            let found = numbers.filter_map(|number| positions[number]);
+            release.affected = Row::new(found.map(|position| position as usize).collect());
         }
         let number = app.audit.sboms.survey.read().number + 1;
         Ok(Survey { number, packages, affected, sections, revision, basis: usage.basis })
@@ -312,33 +317,33 @@ fn compare(
     sections: &BTreeMap<Section, SectionState>,
     comparisons: &mut Comparisons,
 ) {
-    // The index gives the numbers of dropped components to others.
-    comparisons.retain(|number, known| {
-        is_used[*number] && Arc::ptr_eq(&known.component, index.component(*number))
-    });
-
-    let mut due = BTreeMap::<_, Vec<usize>>::new();
-    for number in (0..is_used.len()).filter(|number| is_used[*number]) {
-        let component = index.component(number);
-        let compared = comparisons.get(&number).map(|known| known.revision);
-        if let Some(section) = section_of(component)
-            && let Some(state) = sections.get(&section)
-            && compared != Some(state.revision)
-        {
-            let package = (section, component.advisory_name(), state.revision);
-            due.entry(package).or_default().push(number);
-        }
+    comparisons.resize(index.end(), None);
+    for (number, known) in comparisons.iter_mut().enumerate() {
+        // The index gives the numbers of dropped components to others.
+        known
+            .take_if(|it| !is_used[number] || !Arc::ptr_eq(&it.component, index.component(number)));
     }
 
+    let revision_for = |number| Some(sections.get(&index.section(number)?)?.revision);
+    let due = index.by_name((0..index.end()).filter(|&number| {
+        let compared = comparisons[number].as_ref().map(|known| known.revision);
+        is_used[number] && compared != revision_for(number)
+    }));
+
     // Unpacking advisories takes longest, so it happens once for each name.
-    for ((_, _, revision), numbers) in due {
-        let advisories = advisories_of(&app.mirrors.osv, index.component(numbers[0]));
+    for versions in due.chunk_by(|(name, _), (next, _)| name == next) {
+        let (_, first) = versions[0];
+        let Some(revision) = revision_for(first) else { continue };
+        let advisories = advisories_of(&app.mirrors.osv, index.component(first));
         let mut shared = SharedFindings::new();
-        for number in numbers {
+        for &(_, number) in versions {
             let component = Arc::clone(index.component(number));
-            let found = findings_among(&advisories, &component).into_iter();
-            let findings = found.map(|finding| share(finding, &mut shared)).collect();
-            comparisons.insert(number, Comparison { component, revision, findings });
+            let findings = match findings_among(&advisories, &component) {
+                // Most components have none, and the default needs no allocation.
+                none if none.is_empty() => Arc::default(),
+                found => found.into_iter().map(|finding| share(finding, &mut shared)).collect(),
+            };
+            comparisons[number] = Some(Comparison { component, revision, findings });
         }
     }
 }

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cratekeeper_api::ReleaseVerdict;
+use cratekeeper_base::patience;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{CanonicalName, CrateName, PackageId, Problem, StreamId, Tag, Visibility};
 
@@ -37,7 +38,7 @@ impl Verdicts {
     /// Waits only if something has changed and a round is quick.
     pub async fn recent(app: &Arc<App>, visibility: Visibility) -> Verdicts {
         let limit = (!app.audit.sboms.is_slow.load(Ordering::Relaxed)).then_some(PAGE_WAIT_MAX);
-        let (verdicts, is_exact) = Verdicts::within(app, visibility, limit).await;
+        let (verdicts, is_exact) = Verdicts::within(app, visibility, limit.map(patience)).await;
         app.audit.sboms.wants_pass.fetch_or(!is_exact, Ordering::Relaxed);
         app.audit.sboms.is_slow.fetch_or(!is_exact, Ordering::Relaxed);
         verdicts
@@ -63,10 +64,16 @@ impl Verdicts {
     /// Always waits a moment for a pass, because downloads are not events.
     pub async fn fresh(app: &Arc<App>, visibility: Visibility) -> Verdicts {
         let last = Verdicts::last(app, visibility);
-        let writes = app.cluster.package_writes();
+        let (writes, sequence) = (app.cluster.package_writes(), *app.cluster.sequence().borrow());
         app.audit.sboms.wants_pass.store(true, Ordering::Relaxed);
-        app.audit.sboms.wait_for_round(app.audit.sboms.patience()).await;
-        Verdicts { revision: last.revision, writes, ..Verdicts::last(app, last.visibility) }
+
+        let usual = app.audit.sboms.wait_max();
+        let limit = patience(usual);
+        let is_cut_short = !app.audit.sboms.wait_for_round(limit).await && limit < usual;
+        let lacks_events = app.audit.sboms.followed.load(Ordering::Acquire) < sequence;
+        let newest = Verdicts::last(app, last.visibility);
+        let is_outdated = newest.is_outdated || (is_cut_short && lacks_events);
+        Verdicts { revision: last.revision, writes, is_outdated, ..newest }
     }
 
     /// Never waits, and reads no package.
@@ -115,7 +122,7 @@ impl Verdicts {
         let is_current = !self.is_outdated && package.is_unchanged(&self.app)?;
         let has_gaps = release.gap.is_some() || !is_current;
         let listed =
-            release.affected.iter().flat_map(|it| &*self.survey.affected[*it as usize].findings);
+            release.affected.numbers().flat_map(|place| &*self.survey.affected[place].findings);
         let direct = self.concerns(release)?.into_iter().flat_map(|it| &it.findings);
         let findings = listed.chain(direct).map(Arc::as_ref);
         Ok((verdict(findings, has_gaps, &Dismissals::of(cluster, id)?), is_current))

@@ -40,7 +40,7 @@ pub(super) struct Watch {
 #[derive(Clone, Copy)]
 struct NewFinding<'a> {
     /// Position of its component in [`Survey::affected`].
-    position: u32,
+    position: usize,
     component: &'a Component,
     finding: &'a Finding,
 }
@@ -98,7 +98,7 @@ impl Watch {
 
 fn unreported<'a>(survey: &'a Survey, known: &ReportedFindings) -> Vec<NewFinding<'a>> {
     let mut new = Vec::new();
-    for (position, affected) in (0..).zip(&survey.affected) {
+    for (position, affected) in survey.affected.iter().enumerate() {
         for finding in affected.findings.iter() {
             let candidate = NewFinding { position, component: &affected.component, finding };
             let is_high = finding.fold.is_none() && finding.advisory.rating() >= Severity::High;
@@ -171,7 +171,7 @@ fn impact_of<'a>(
         let mut releases: u32 = 0;
         for release in &package.releases {
             let mut is_affected = false;
-            for &found in release.affected.iter().flat_map(|&it| at_position(new, it)) {
+            for &found in release.affected.numbers().flat_map(|it| at_position(new, it)) {
                 if dismissals.covering(found.finding).is_some() {
                     continue;
                 }
@@ -203,7 +203,7 @@ fn impact_of<'a>(
     Ok(Impact { report, examples })
 }
 
-fn at_position<'s, 'a>(new: &'s [NewFinding<'a>], position: u32) -> &'s [NewFinding<'a>] {
+fn at_position<'s, 'a>(new: &'s [NewFinding<'a>], position: usize) -> &'s [NewFinding<'a>] {
     let rest = &new[new.partition_point(|it| it.position < position)..];
     let count = rest.iter().take_while(|it| it.position == position).count();
     &rest[..count]
