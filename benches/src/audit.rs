@@ -1,4 +1,4 @@
-//! Measures audits, recalls and memory with 10,000 images in use, each with a list of 500 packages. Compares `audit` with osv-scanner.
+//! Measures audits, recalls and memory with 10,000 images in use, each with an SBOM of 500 packages. Compares `audit` with osv-scanner.
 
 mod catalog;
 
@@ -26,67 +26,85 @@ const CONNECTIONS: usize = 8;
 const MIB: f64 = (1 << 20) as f64;
 const MEMORY: Demand = Demand::AtMost(150.0);
 const PAUSE: Duration = Duration::from_millis(250);
-/// A node reads its source every five minutes.
 const WAIT_MAX: Duration = Duration::from_secs(900);
 /// It owns all images.
 const TEAM: &str = "shop";
+const AUDIT: [&str; 4] = ["audit", "image:shop/app-0@0", "--all", "--output=json"];
 
 struct Registry<'a> {
     nodes: Nodes,
     binary: &'a Path,
     images: usize,
+    database: Database,
 }
 
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
-    let divisor = match (effort.is_tiny, effort.is_quick) {
-        (true, _) => 100,
-        (false, true) => 10,
-        (false, false) => 1,
-    };
     let scratch = tempfile::tempdir()?;
-    // osv-scanner expects this name.
-    let directory = scratch.path().join("osv-scanner");
-    let database = Database {
-        directory: &directory,
-        divisor,
-        modified: OffsetDateTime::now_utc().format(&Rfc3339)?,
-    };
-    database.write_distributions()?;
-    database.write_npm(false)?;
-
-    let settings = format!("policy.osv = '{}'", directory.display());
-    let setup = Setup {
-        nodes: 1,
-        formats: &["image"],
-        settings: Some(toml::from_str(&settings)?),
-        ..Setup::default()
-    };
-    let mut registry = Registry {
-        nodes: Nodes::start(&effort.cratekeeper, &scratch.path().join("nodes"), &setup).await?,
-        binary: &effort.cratekeeper,
-        images: 1_000 / divisor,
-    };
-    registry.push_and_pull().await?;
+    let mut registry = Registry::start(effort, scratch.path(), 1_000).await?;
     let without_lists = registry.restart().await?;
     let mut rows = registry.read_advisories(without_lists).await?;
 
     registry.upload_lists().await?;
+    // A node reads an archive every five minutes, but retries a missing one sooner. Until then, it uses the advisories that it has.
+    std::fs::remove_file(registry.database.directory.join("npm/all.zip"))?;
     rows.push(registry.load_lists().await?);
-    rows.extend(registry.compare_with_scanner(effort, scratch.path())?);
-    database.write_npm(true)?;
+    rows.push(registry.audit_one(effort).await?);
+    registry.database.write_npm(true)?;
     rows.push(registry.wait_for_new_advisory().await?);
     rows.extend(registry.ask(effort)?);
 
     let (now, peak) = registry.nodes.nodes[0].process()?.memory()?;
     let [at_end, at_most] = [now, peak].map(|bytes| [(bytes - without_lists) / MIB]);
     rows.extend([
-        Row::alone("more memory than without lists, at the end", " MiB", &at_end, MEMORY),
+        Row::alone("more memory than without SBOMs, at the end", " MiB", &at_end, MEMORY),
         Row::alone("the same, at most since the start", " MiB", &at_most, MEMORY),
     ]);
     Ok(rows)
 }
 
-impl Registry<'_> {
+/// This is a part of its own, because osv-scanner needs minutes.
+pub(crate) async fn compare_with_scanner(effort: &Effort) -> anyhow::Result<Vec<Row>> {
+    let scratch = tempfile::tempdir()?;
+    let registry = Registry::start(effort, scratch.path(), 1).await?;
+    registry.upload_lists().await?;
+    registry.wait_for_advisories(0).await?;
+    registry.compare_with_scanner(effort, scratch.path())
+}
+
+impl<'a> Registry<'a> {
+    /// Starts a node with images in use, but without their SBOMs. A smaller effort has fewer images.
+    async fn start(effort: &'a Effort, scratch: &Path, images: usize) -> anyhow::Result<Self> {
+        let divisor = match (effort.is_tiny, effort.is_quick) {
+            (true, _) => 100,
+            (false, true) => 10,
+            (false, false) => 1,
+        };
+        let database = Database {
+            // osv-scanner expects this name.
+            directory: scratch.join("osv-scanner"),
+            divisor,
+            modified: OffsetDateTime::now_utc().format(&Rfc3339)?,
+        };
+        database.write_distributions()?;
+        database.write_npm(false)?;
+
+        let settings = format!("policy.osv = '{}'", database.directory.display());
+        let setup = Setup {
+            nodes: 1,
+            formats: &["image"],
+            settings: Some(toml::from_str(&settings)?),
+            ..Setup::default()
+        };
+        let registry = Registry {
+            nodes: Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?,
+            binary: &effort.cratekeeper,
+            images: images.div_ceil(divisor),
+            database,
+        };
+        registry.push_and_pull().await?;
+        Ok(registry)
+    }
+
     fn releases(&self) -> usize {
         self.images * RELEASES_PER_IMAGE
     }
@@ -127,11 +145,14 @@ impl Registry<'_> {
         Ok(node.process()?.memory()?.0)
     }
 
+    async fn wait_for_advisories(&self, image: usize) -> anyhow::Result<()> {
+        self.poll("/api/v1/audit", Some(&list(image, 0)), |it| it["gaps"] == json!([])).await
+    }
+
     async fn read_advisories(&self, without_lists: f64) -> anyhow::Result<Vec<Row>> {
         let began = Instant::now();
         for image in 0..2 {
-            let is_complete = |report: &Value| report["gaps"] == json!([]);
-            self.poll("/api/v1/audit", Some(&list(image, 0)), is_complete).await?;
+            self.wait_for_advisories(image).await?;
         }
 
         let seconds = [began.elapsed().as_secs_f64()];
@@ -150,7 +171,7 @@ impl Registry<'_> {
             for (image, release) in self.share(connection) {
                 let path =
                     format!("/api/v1/package/sbom?id=image:shop/app-{image}&version={release}");
-                let body = list(image, release).to_string();
+                let body = list(image, release);
                 client.ok(Method::PUT, &path, body.into()).await?;
             }
             anyhow::Ok(())
@@ -171,8 +192,19 @@ impl Registry<'_> {
         };
         self.poll("/api/v1/audit/overview", None, is_complete).await?;
 
-        let what = format!("start of a node until it has compared {} lists", self.releases());
+        let what = format!("start of a node until it has compared {} SBOMs", self.releases());
         Ok(Row::alone(what, " s", &[began.elapsed().as_secs_f64()], Demand::Nothing))
+    }
+
+    async fn audit_one(&self, effort: &Effort) -> anyhow::Result<Row> {
+        self.nodes.nodes[0].process()?.idle_within(WAIT_MAX).await?;
+        let mut rounds = Vec::new();
+        for _ in 0..effort.rounds {
+            let (seconds, report) = timed(&mut self.command(&AUDIT))?;
+            ensure!(items(&report["upgrades"]).next().is_some(), "the audit has found nothing");
+            rounds.push(1000.0 * seconds);
+        }
+        Ok(Row::alone("`audit` of one of these images", " ms", &rounds, Demand::Nothing))
     }
 
     /// The audit of a file shows when the node has the advisory.
@@ -217,7 +249,7 @@ impl Registry<'_> {
 
     /// The image has Debian, because osv-scanner finds nothing for Ubuntu in a local database.
     fn compare_with_scanner(&self, effort: &Effort, scratch: &Path) -> anyhow::Result<Vec<Row>> {
-        std::fs::write(scratch.join("image.cdx.json"), list(0, 0).to_string())?;
+        std::fs::write(scratch.join("image.cdx.json"), list(0, 0))?;
         let mut scanner = Command::new("sh");
         // It exits with 1 if it finds anything.
         let script = r#""$0" scan source --offline --all-vulns --format json --lockfile image.cdx.json || [ $? = 1 ]"#;
@@ -235,8 +267,7 @@ impl Registry<'_> {
 
         let (mut rounds, mut differences) = (Vec::new(), 0);
         for _ in 0..effort.rounds {
-            let audit = ["audit", "image:shop/app-0@0", "--all", "--output=json"];
-            let (ours, report) = timed(&mut self.command(&audit))?;
+            let (ours, report) = timed(&mut self.command(&AUDIT))?;
             rounds.push((ours, theirs));
 
             let fixable = items(&report["upgrades"]).flat_map(|it| items(&it["findings"]));
@@ -261,12 +292,12 @@ impl Registry<'_> {
     async fn poll(
         &self,
         path: &str,
-        body: Option<&Value>,
+        body: Option<&str>,
         is_expected: impl Fn(&Value) -> bool,
     ) -> anyhow::Result<()> {
         let (began, mut client) = (Instant::now(), self.nodes.client(0).await?);
         let method = body.map_or(Method::GET, |_| Method::POST);
-        let text = body.map(Value::to_string).unwrap_or_default();
+        let text = body.unwrap_or_default().to_owned();
         loop {
             let (head, answer) = client.send(method.clone(), path, text.clone().into()).await?;
             if head.status.is_success() && is_expected(&serde_json::from_slice(&answer)?) {

@@ -1,15 +1,15 @@
-//! Generates lists of contents, and an OSV database of about the real one's size.
+//! Generates SBOMs, and an OSV database of about the real one's size.
 //!
 //! Version `1.N` of a package has the flaws that a later one fixes. So most findings are in old versions, as in real images.
 
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{BufWriter, Write};
-use std::path::Path;
+use std::path::PathBuf;
 
 use fastrand::Rng;
 use rawzip::ZipArchiveWriter;
-use serde_json::{Value, json};
+use serde_json::json;
 
 /// Numbers of the packages in a list.
 const SYSTEM_PACKAGES: usize = 200;
@@ -30,7 +30,7 @@ pub(super) const NEW_ADVISORY: &str = "CVE-2099-1";
 pub(super) const EVERYWHERE: &str = "pkg:npm/everywhere@1.0.0";
 
 /// Returns the list of a release in CycloneDX. Images with an even number have Debian, and the others Ubuntu and the headers of its kernel.
-pub(super) fn list(image: usize, release: usize) -> Value {
+pub(super) fn list(image: usize, release: usize) -> String {
     let (mut of_image, mut of_release) =
         (Rng::with_seed(image as u64), Rng::with_seed((image * 1_000 + release) as u64));
     let mut urls = BTreeSet::from([EVERYWHERE.to_owned()]);
@@ -57,27 +57,30 @@ pub(super) fn list(image: usize, release: usize) -> Value {
     cyclonedx(urls.iter().map(String::as_str))
 }
 
-pub(super) fn cyclonedx<'a>(urls: impl Iterator<Item = &'a str>) -> Value {
+pub(super) fn cyclonedx<'a>(urls: impl Iterator<Item = &'a str>) -> String {
     let components = urls.map(|url| {
         let (path, rest) = url.split_once('@').unwrap_or_default();
-        let (name, version) = (path.rsplit('/').next(), rest.split('?').next());
-        json!({"type": "library", "name": name, "version": version, "purl": url, "licenses": [{"license": {"id": "MIT"}}]})
+        let name = path.rsplit('/').next().unwrap_or_default();
+        let version = rest.split('?').next().unwrap_or_default();
+        format!(r#"{{"type":"library","name":"{name}","version":"{version}","purl":"{url}","licenses":[{{"license":{{"id":"MIT"}}}}]}}"#)
     });
-    json!({"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1, "components": Vec::from_iter(components)})
+    let all = Vec::from_iter(components).join(",");
+    format!(r#"{{"bomFormat":"CycloneDX","specVersion":"1.5","version":1,"components":[{all}]}}"#)
 }
 
 /// A directory for `policy.osv`.
-pub(super) struct Database<'a> {
-    pub(super) directory: &'a Path,
+pub(super) struct Database {
+    pub(super) directory: PathBuf,
     /// It has only one in this many reports.
     pub(super) divisor: usize,
     /// When all reports were changed, in RFC 3339.
     pub(super) modified: String,
 }
 
-impl Database<'_> {
+impl Database {
     /// Writes 50,000 reports for each distribution. A quarter is about the kernel.
     pub(super) fn write_distributions(&self) -> anyhow::Result<()> {
+        let versions = &json!(Vec::from_iter((0..30).map(|it| format!("0.1.{it}-1")))).to_string();
         for (folder, releases, kernels) in [("Debian", DEBIAN, 1), ("Ubuntu", UBUNTU, KERNELS)] {
             let reports = (0..50_000 / self.divisor).map(|number| {
                 let sources = match number % 4 {
@@ -85,15 +88,17 @@ impl Database<'_> {
                     _ => vec![format!("source-{}", number / 4 % SOURCE_NAMES)],
                 };
                 let affected = releases.iter().flat_map(|release| {
-                    let of_release = move |name: &String| of_system(release, name, number);
+                    let of_release = move |name: &String| of_system(release, name, number, versions);
                     sources.iter().map(of_release)
                 });
                 let cve = format!("CVE-2026-{number}");
-                json!({
-                    "id": format!("{}-{cve}", folder.to_uppercase()), "modified": self.modified, "upstream": [cve],
-                    "details": "A flaw. ".repeat(60), "affected": Vec::from_iter(affected),
+                let id = format!("{}-{cve}", folder.to_uppercase());
+                let report = json!({
+                    "id": id, "modified": self.modified, "upstream": [cve], "details": "A flaw. ".repeat(60), "affected": ["AFFECTED"],
                     "severity": [{"type": "CVSS_V3", "score": "CVSS:3.1/AV:N/AC:L/PR:N/UI:N/S:U/C:H/I:N/A:N"}],
-                })
+                });
+                // As values, these 500 MB would take a minute.
+                (id, report.to_string().replace(r#""AFFECTED""#, &Vec::from_iter(affected).join(",")))
             });
             self.write(folder, reports)?;
         }
@@ -105,11 +110,12 @@ impl Database<'_> {
         let report = |id: String, name: String, fixed: String, cves: Vec<String>| {
             let events = json!([{"introduced": "0"}, {"fixed": fixed}]);
             let rating = if cves == [NEW_ADVISORY] { "CRITICAL" } else { "HIGH" };
-            json!({
+            let content = json!({
                 "id": id, "modified": self.modified, "aliases": cves, "summary": format!("A flaw in {name}"),
                 "affected": [{"package": {"ecosystem": "npm", "name": name}, "ranges": [{"type": "SEMVER", "events": events}]}],
                 "database_specific": {"severity": rating},
-            })
+            });
+            (id, content.to_string())
         };
         let flaws = (0..6_000 / self.divisor).map(|number| {
             let (name, fixed) = (format!("package-{}", 3 * number), format!("1.{}.0", number % 3));
@@ -127,15 +133,18 @@ impl Database<'_> {
     }
 
     /// Replaces an archive at once, because a node can read it at any time.
-    fn write(&self, folder: &str, reports: impl Iterator<Item = Value>) -> anyhow::Result<()> {
+    fn write(
+        &self,
+        folder: &str,
+        reports: impl Iterator<Item = (String, String)>,
+    ) -> anyhow::Result<()> {
         let (place, new) = (self.directory.join(folder), self.directory.join("new"));
         std::fs::create_dir_all(&place)?;
         let mut archive = ZipArchiveWriter::new(BufWriter::new(File::create(&new)?));
-        for report in reports {
-            let name = format!("{}.json", report["id"].as_str().unwrap_or_default());
-            let (mut entry, config) = archive.new_file(name).start()?;
+        for (id, report) in reports {
+            let (mut entry, config) = archive.new_file(format!("{id}.json")).start()?;
             let mut writer = config.wrap(&mut entry);
-            writer.write_all(report.to_string().as_bytes())?;
+            writer.write_all(report.as_bytes())?;
             let (_, descriptor) = writer.finish()?;
             entry.finish(descriptor)?;
         }
@@ -153,16 +162,14 @@ fn kernel(number: usize) -> String {
 }
 
 /// Of 17 flaws, one has no fix, four have a recent one, and the others are older than all lists.
-fn of_system(release: &str, name: &str, number: usize) -> Value {
-    let mut events = vec![json!({"introduced": "0"})];
-    match number % 17 {
-        0 => {}
-        recent @ 1..VERSIONS => events.push(json!({"fixed": format!("1.{recent}-1")})),
-        _ => events.push(json!({"fixed": "0.9-1"})),
-    }
-    let versions = Vec::from_iter((0..30).map(|it| format!("0.1.{it}-1")));
-    json!({
-        "package": {"ecosystem": release, "name": name},
-        "ranges": [{"type": "ECOSYSTEM", "events": events}], "versions": versions,
-    })
+fn of_system(release: &str, name: &str, number: usize, versions: &str) -> String {
+    let fix = match number % 17 {
+        0 => String::new(),
+        recent @ 1..VERSIONS => format!(r#",{{"fixed":"1.{recent}-1"}}"#),
+        _ => r#",{"fixed":"0.9-1"}"#.to_owned(),
+    };
+    let range = format!(r#"{{"type":"ECOSYSTEM","events":[{{"introduced":"0"}}{fix}]}}"#);
+    format!(
+        r#"{{"package":{{"ecosystem":"{release}","name":"{name}"}},"ranges":[{range}],"versions":{versions}}}"#
+    )
 }
