@@ -1,8 +1,8 @@
 //! The shape of the repository itself: which crate may use which, what files are called and how they begin.
 
 mod builds;
+mod domain_layers;
 mod first_start;
-mod floors;
 mod manual;
 mod names;
 mod test_runs;
@@ -220,6 +220,24 @@ const SERVICES_LAYERS: Layers = Layers {
     ],
 };
 
+const AUDIT_LAYERS: Layers = Layers {
+    folder: "crates/cratekeeper-services/src/audit",
+    lines: &[
+        "report sboms",
+        "problems unchecked",
+        "verdict",
+        "dismissals",
+        "findings gaps own sentences",
+    ],
+    upward: &[],
+};
+
+const STORAGE_LAYERS: Layers = Layers {
+    folder: "crates/cratekeeper-services/src/storage",
+    lines: &["quotas", "usage", "retention", "existing_objects"],
+    upward: &[],
+};
+
 const HTTP_LAYERS: Layers = Layers {
     folder: "crates/cratekeeper-http/src",
     lines: &[
@@ -251,6 +269,8 @@ fn modules_of_the_client_use_only_those_below_them() {
 fn modules_of_the_node_use_only_those_below_them() {
     NODE_LAYERS.assert_kept();
     SERVICES_LAYERS.assert_kept();
+    AUDIT_LAYERS.assert_kept();
+    STORAGE_LAYERS.assert_kept();
     HTTP_LAYERS.assert_kept();
 }
 
@@ -295,7 +315,9 @@ impl Layers {
         let before_tests = text.split("#[cfg(test)]\nmod tests").next();
         let code = without_comments(before_tests.unwrap_or_default());
         let relative = "super::".repeat(depth);
-        let names = modules_after("crate::", &code).chain(modules_after(&relative, &code));
+        let (_, module) = self.folder.split_once("/src").expect("it has sources");
+        let absolute = format!("crate{}::", module.replace('/', "::"));
+        let names = modules_after(&absolute, &code).chain(modules_after(&relative, &code));
         names.map(str::to_owned).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! The floors of the domain crate: no file uses anything from a floor above it.
+//! The layers of the domain crate: no file uses anything from a layer above it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,8 +8,8 @@ use super::{collect, read, without_comments};
 
 const DOMAIN: &str = "crates/cratekeeper-domain/src";
 
-/// The floors from top to bottom, each with its modules. A file is on the floor of the folder that contains it.
-const FLOORS: [(&str, &str); 4] = [
+/// The layers from top to bottom, each with its modules. A file is in the layer of the folder that contains it.
+const LAYERS: [(&str, &str); 4] = [
     ("decisions", "decide command"),
     ("states", "state"),
     ("events", "event"),
@@ -23,7 +23,7 @@ const FLOORS: [(&str, &str); 4] = [
 const POINTING_UP: &[(&str, &str)] = &[];
 
 #[test]
-fn files_of_the_domain_use_nothing_from_a_floor_above() {
+fn files_of_the_domain_use_nothing_from_a_layer_above() {
     let root = workspace().join(DOMAIN);
     let lib = without_comments(&read(&root.join("lib.rs")));
     let exported = modules_by_export(&lib);
@@ -38,10 +38,10 @@ fn files_of_the_domain_use_nothing_from_a_floor_above() {
         }
         let text = without_comments(&read(&file));
         let code = text.split("#[cfg(test)]\nmod tests {").next();
-        let own = floor_of(first_word(name));
+        let own = layer_of(first_word(name));
         for used in names_at_root(code.unwrap_or_default(), path.iter().count()) {
             let module = exported.get(used).copied().unwrap_or(used);
-            if floor_of(module) < own {
+            if layer_of(module) < own {
                 found.insert((name.to_owned(), module.to_owned()));
             }
         }
@@ -51,7 +51,7 @@ fn files_of_the_domain_use_nothing_from_a_floor_above() {
     let new: Vec<_> = found.difference(&listed).collect();
     assert!(
         new.is_empty(),
-        "these files of {DOMAIN} use a module on a floor above them: {new:?}. Move the code up, or what it uses down."
+        "these files of {DOMAIN} use a module in a layer above them: {new:?}. Move the code up, or what it uses down."
     );
     let repaired: Vec<_> = listed.difference(&found).collect();
     assert!(
@@ -68,13 +68,13 @@ fn every_way_to_name_the_root_is_found() {
     assert_eq!(["C", "d", "G"].map(|name| exported[name]), ["a", "a", "e"]);
 }
 
-/// Returns the number of floors above a module.
-fn floor_of(module: &str) -> usize {
+/// Returns the number of layers above a module.
+fn layer_of(module: &str) -> usize {
     let contains = |modules: &str| modules.split_whitespace().any(|name| name == module);
-    let floor = FLOORS.iter().position(|(_, modules)| contains(modules));
-    floor.unwrap_or_else(|| {
+    let layer = LAYERS.iter().position(|(_, modules)| contains(modules));
+    layer.unwrap_or_else(|| {
         panic!(
-            "`{module}` in {DOMAIN} has no floor. Move it into a folder that has one, or add it to FLOORS and to ARCHITECTURE.md: {FLOORS:?}"
+            "`{module}` in {DOMAIN} has no layer. Move it into a folder that has one, or add it to LAYERS and to ARCHITECTURE.md: {LAYERS:?}"
         )
     })
 }
