@@ -20,3 +20,6 @@ pub mod tarball;
 pub mod text;
 
 pub use header::set_header;
+
+/// Enough for a file and the headers that all responses get, so that their map never grows.
+pub(crate) const HEADERS_CAPACITY: usize = 12;

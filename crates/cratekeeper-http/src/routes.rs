@@ -65,9 +65,9 @@ pub fn quick_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(audit_overview::get))
 }
 
-/// Routes of the index, which get by far the most requests. They have as little middleware as possible, and their waits have their
+/// Routes of the index and of tarballs, which get by far the most requests. They have as little middleware as possible, and their waits have their
 /// own deadlines.
-pub fn index_routes() -> OpenApiRouter<Arc<App>> {
+pub fn busy_routes() -> OpenApiRouter<Arc<App>> {
     OpenApiRouter::default()
         .routes(routes!(index::config))
         .routes(routes!(index::wrong_url::git_refs))
@@ -75,6 +75,8 @@ pub fn index_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(mirror::index::config))
         .routes(routes!(mirror::index::git_refs))
         .routes(routes!(mirror::index::file))
+        .routes(routes!(download::download))
+        .routes(routes!(mirror::download::download))
 }
 
 /// Routes that change something or transfer many bytes. Each has its own deadlines.
@@ -98,9 +100,7 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(package::retention::post_restore))
         .routes(routes!(yank::yank))
         .routes(routes!(yank::unyank))
-        .routes(routes!(download::download))
         .routes(routes!(proofs::prove))
-        .routes(routes!(mirror::download::download))
         .routes(routes!(upstreams::accept))
         .routes(routes!(import::import))
         .routes(routes!(bundle::contents, bundle::follow))

@@ -19,7 +19,7 @@ use cratekeeper_http::request::rate_limit::{RateLimit, limited};
 use cratekeeper_http::response::deadline::answered_in_time;
 use cratekeeper_http::response::envelope::envelope;
 use cratekeeper_http::response::text::compress_texts;
-use cratekeeper_http::routes::{self as api, index_routes};
+use cratekeeper_http::routes::{self as api, busy_routes};
 use cratekeeper_http::uploads::{UploadSpace, Uploads};
 use cratekeeper_http::{files, images};
 use cratekeeper_services::app::App;
@@ -50,14 +50,15 @@ pub(crate) fn router(
     let space = UploadSpace::default();
     let time_limit = from_fn_with_state(app.settings.request_timeout, bounded);
 
-    let quick = quick_routes().layer(Extension(backups)).layer(time_limit.clone());
-    let slow = slow_routes()
-        .layer(Extension(uploads.clone()))
-        .layer(Extension(space.clone()))
-        .layer(Extension(StreamSlots::new(stop)))
-        .layer(Extension(BackupSlots::default()));
+    let quick = quick_routes().layer((time_limit.clone(), Extension(backups)));
+    let slow = slow_routes().layer((
+        Extension(uploads.clone()),
+        Extension(space.clone()),
+        Extension(StreamSlots::new(stop)),
+        Extension(BackupSlots::default()),
+    ));
     let (api, _described) =
-        quick.merge(slow).layer(from_fn(compress_texts)).merge(index_routes()).split_for_parts();
+        quick.merge(slow).layer(from_fn(compress_texts)).merge(busy_routes()).split_for_parts();
     let site: Router<Arc<App>> = web::routes()
         .layer(time_limit.clone())
         .layer(from_fn(compress_texts))
@@ -100,7 +101,7 @@ pub(crate) fn described() -> OpenApi {
 }
 
 fn all_routes() -> OpenApiRouter<Arc<App>> {
-    quick_routes().merge(slow_routes()).merge(index_routes())
+    quick_routes().merge(slow_routes()).merge(busy_routes())
 }
 
 fn quick_routes() -> OpenApiRouter<Arc<App>> {

@@ -1,13 +1,21 @@
 //! Measures every call to the store and adds a span to the request's trace.
 
+use std::sync::LazyLock;
 use std::time::Instant;
 
+use cratekeeper_base::Handles;
 use futures::StreamExt;
+use metrics::{Counter, Histogram};
 use tracing::Instrument;
 
 use crate::error::StoreError;
 use crate::store::Store;
 use crate::verified::ChunkStream;
+
+static REQUESTS: Handles<[&str; 3], Counter> = Handles::empty();
+static DURATIONS: Handles<[&str; 2], Histogram> = Handles::empty();
+static READ_BYTES: LazyLock<Counter> =
+    LazyLock::new(|| metrics::counter!("cratekeeper_tarball_store_read_bytes_total"));
 
 /// Creates the counters of lost tarballs. Alerts cannot see the first increase of a counter that does not exist yet.
 pub(crate) fn prepare(store: &'static str) {
@@ -47,11 +55,13 @@ impl Store {
         span.record("outcome", outcome);
         self.count(operation, outcome);
         if !self.is_in_backup() {
-            metrics::histogram!(
-                "cratekeeper_tarball_store_request_duration_seconds",
-                "store" => store, "operation" => operation
-            )
-            .record(started.elapsed().as_secs_f64());
+            let create = || {
+                metrics::histogram!(
+                    "cratekeeper_tarball_store_request_duration_seconds",
+                    "store" => store, "operation" => operation
+                )
+            };
+            DURATIONS.get([operation, store], create).record(started.elapsed().as_secs_f64());
         }
         result
     }
@@ -60,11 +70,13 @@ impl Store {
         if self.is_in_backup() {
             return;
         }
-        metrics::counter!(
-            "cratekeeper_tarball_store_requests_total",
-            "store" => self.kind(), "operation" => operation, "outcome" => outcome
-        )
-        .increment(1);
+        let create = || {
+            metrics::counter!(
+                "cratekeeper_tarball_store_requests_total",
+                "store" => self.kind(), "operation" => operation, "outcome" => outcome
+            )
+        };
+        REQUESTS.get([operation, outcome, self.kind()], create).increment(1);
     }
 
     /// Not counted, because a problem with the location of backups does not affect clients.
@@ -87,7 +99,7 @@ impl Store {
         if self.is_in_backup() {
             return stream;
         }
-        let read = metrics::counter!("cratekeeper_tarball_store_read_bytes_total");
+        let read = &*READ_BYTES;
         Box::pin(stream.inspect(move |chunk| match chunk {
             Ok(chunk) => read.increment(chunk.len() as u64),
             Err(error) => {

@@ -1,8 +1,8 @@
 //! `GET /api/v1/crates/{name}/{version}/download`: returns a tarball, whose bytes never change.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
-use axum::extract::{Path, State};
+use axum::extract::{Path, Request, State};
 use axum::response::Response;
 use cratekeeper_domain::{Checksum, PackageId};
 use cratekeeper_services::app::{App, ReadAccess};
@@ -10,6 +10,7 @@ use cratekeeper_store::Download;
 use futures::TryStreamExt;
 use http::header::LOCATION;
 use http::{HeaderMap, Method};
+use metrics::{Counter, counter};
 
 use crate::error::{ApiError, found};
 use crate::request::caller::{Caller, visibility_for};
@@ -20,6 +21,13 @@ use crate::response::caching::revalidated;
 use crate::response::file::{Content, FileResponse};
 use crate::response::tarball::name_tarball;
 use crate::schema::VersionPath;
+
+static REDIRECTS: LazyLock<Counter> =
+    LazyLock::new(|| counter!("cratekeeper_downloads_total", "source" => "redirect"));
+static STREAMS: LazyLock<Counter> =
+    LazyLock::new(|| counter!("cratekeeper_downloads_total", "source" => "stream"));
+static SENT_BYTES: LazyLock<Counter> =
+    LazyLock::new(|| counter!("cratekeeper_download_bytes_total"));
 
 /// Download a tarball.
 ///
@@ -46,11 +54,11 @@ use crate::schema::VersionPath;
 pub async fn download(
     State(app): State<Arc<App>>,
     KnownReader(caller): KnownReader,
-    method: Method,
     Path(path): Path<VersionPath>,
-    headers: HeaderMap,
+    request: Request,
 ) -> Result<Response, ApiError> {
-    send(&app, caller.as_ref(), &method, &path, &headers).await
+    let (head, _) = request.into_parts();
+    send(&app, caller.as_ref(), &head.method, &path, &head.headers).await
 }
 
 /// Sends a tarball to a client that may read, and counts the download.
@@ -69,12 +77,13 @@ pub async fn send(
     };
     let mut response = file.send(|_| open(app, checksum)).await?;
 
-    let access = read_access(app, &entry.name.id());
+    let id = entry.name.id();
+    let access = read_access(app, &id);
     // A 304 counts, too: a cache asks for each client that downloads its copy.
     if method != Method::HEAD {
-        count_download(app, caller, access, &entry.name.id(), version);
+        count_download(app, caller, access, &id, version);
     }
-    name_tarball(&mut response, &format!("{}-{version}.crate", entry.name));
+    name_tarball(&mut response, &[entry.name.as_str(), "-", version, ".crate"].concat());
     if !response.headers().contains_key(LOCATION) {
         // An administrator can remove the version later, so caches must ask before they use their copy.
         revalidated(access, response.headers_mut());
@@ -85,13 +94,12 @@ pub async fn send(
 async fn open(app: &App, checksum: Checksum) -> Result<Content, ApiError> {
     match app.store.get(&checksum).await? {
         Download::Redirect(url) => {
-            metrics::counter!("cratekeeper_downloads_total", "source" => "redirect").increment(1);
+            REDIRECTS.increment(1);
             found(&url).map(Content::Redirect)
         }
         Download::Stream { bytes, stream } => {
-            metrics::counter!("cratekeeper_downloads_total", "source" => "stream").increment(1);
-            let sent = metrics::counter!("cratekeeper_download_bytes_total");
-            let counted = stream.inspect_ok(move |piece| sent.increment(piece.len() as u64));
+            STREAMS.increment(1);
+            let counted = stream.inspect_ok(|piece| SENT_BYTES.increment(piece.len() as u64));
             Ok(Content::stored(checksum, (bytes, Box::pin(counted))))
         }
     }

@@ -1,5 +1,6 @@
 //! Requests of clients such as pip and npm: who has sent them, and what that caller can see.
 
+use std::mem::take;
 use std::sync::Arc;
 
 use axum::extract::{Extension, FromRequestParts};
@@ -22,7 +23,7 @@ use crate::request::old_address::{OldToken, old_token};
 use crate::request::probe::end_probe;
 use crate::request::refusal::Requester;
 
-/// A request about packages, without its body.
+/// A request about packages, without its body. It takes the headers of a read, so later extractors find none.
 pub(crate) struct PackageRequest {
     pub app: Arc<App>,
     pub method: Method,
@@ -63,11 +64,14 @@ impl FromRequestParts<Arc<App>> for PackageRequest {
             Some(_) => Some(Caller::from_request_parts(parts, app).await?),
             None => None,
         };
+        // The extractor of a body needs the headers, too.
+        let headers =
+            if parts.method.is_safe() { take(&mut parts.headers) } else { parts.headers.clone() };
         Ok(PackageRequest {
             app: Arc::clone(app),
             method: parts.method.clone(),
             uri: parts.uri.clone(),
-            headers: parts.headers.clone(),
+            headers,
             has_trailing_slash: parts.extensions.get::<TrailingSlash>().is_some(),
             has_empty_segment: parts.extensions.get::<EmptySegment>().is_some(),
             inner_package: None,

@@ -23,7 +23,8 @@ use crate::limits::TOKEN_CONFIRMATION_TIME_MAX;
 use crate::request::browser::{is_from_page, is_password};
 use crate::request::cookies;
 use crate::request::credential::{
-    CredentialError, KnownClient, find, find_issued, find_reader, is_signed_in, secret_of_session,
+    CredentialError, KnownClient, count_check, find, find_issued, find_reader, is_signed_in,
+    secret_of_session,
 };
 use crate::request::job;
 use crate::request::reading::only_reads;
@@ -344,7 +345,7 @@ impl Caller {
             }
             Err(CredentialError::Unknown(_)) => "failed",
         };
-        metrics::counter!("cratekeeper_token_checks_total", "outcome" => outcome).increment(1);
+        count_check(outcome);
         let caller = caller.map_err(CredentialError::into_error)?;
         if let Some(login) = parts.extensions.get::<LoginForLog>() {
             login.set(caller.account.login.as_str());
@@ -374,7 +375,7 @@ async fn tokens_are_known(app: &App) -> bool {
 /// The answer while this node does not know which tokens were revoked.
 pub fn unconfirmed() -> ApiError {
     ApiError::unavailable(
-        "cannot check whether your token was revoked, because this node has had no contact with a majority of the registry's nodes for some time; try again",
+        "cannot check whether your token was revoked, because this node has had no contact with a quorum of the registry's nodes for some time; try again",
     )
 }
 

@@ -1,6 +1,7 @@
 //! While this node may lack acknowledged changes, requests wait until it has asked the leader. If it still lacks something then, reads fail,
 //! so that clients try another node. Changes continue, because the leader decides them.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use axum::extract::Request;
@@ -28,14 +29,14 @@ pub async fn confirmed_first(
     let is_read = only_reads(request.method(), request.uri());
     let may_wait = is_read && (must_ask || !cluster.knows_tokens_now());
 
-    let answering = async {
+    let answering = pin!(async {
         if must_ask && !is_read {
             let _ = timeout(CHANGE_TIMEOUT, cluster.wait_current()).await;
         } else if must_ask && let Err(behind) = cluster.wait_current().await {
             return ApiError::from(behind).into_response();
         }
         answer(request).await
-    };
+    });
     tokio::select! {
         biased;
         Some(delay) = delay_at_deadline(app), if may_wait => ApiError::from(delay).into_response(),

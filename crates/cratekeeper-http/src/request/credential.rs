@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
-use cratekeeper_base::{SizedCache, now_ms};
+use cratekeeper_base::{Handles, SizedCache, now_ms};
 use cratekeeper_cluster::{PresentedCredential, ReadError};
 use cratekeeper_domain::{
     Access, Account, CanonicalName, Credential, Feature, Grant, Rejection, Scope, TokenHash,
@@ -59,19 +59,25 @@ pub(super) async fn find(app: &App, header: &HeaderValue) -> Result<KnownClient,
         let sentence = "invalid `authorization` header: expected printable ASCII";
         CredentialError::Malformed(Rejection::unauthenticated(sentence))
     })?;
-    let found = match secret_in(text) {
-        // No token of this registry has this shape.
-        Ok(secret) if is_identity_token(&secret) => find_job(app, &secret)
-            .await
-            .map(|(job, presented)| KnownClient { presented, job: Some(job) }),
-        _ => {
-            let token = token_in(text).map_err(CredentialError::Malformed)?;
-            find_token(app, &token.hash())
-                .await
-                .map(|presented| KnownClient { presented, job: None })
-        }
+    let secret = secret_in(text).map_err(CredentialError::Malformed)?;
+    // No token of this registry has this shape.
+    if is_identity_token(&secret) {
+        let (job, presented) =
+            Box::pin(find_job(app, &secret)).await.map_err(CredentialError::Unknown)?;
+        return Ok(KnownClient { presented, job: Some(job) });
+    }
+
+    let fingerprint = Fingerprint::of(&secret);
+    let cached = HASHES.get(&fingerprint);
+    let hash = match cached {
+        Some(hash) => hash,
+        None => token_in(text).map_err(CredentialError::Malformed)?.hash(),
     };
-    found.map_err(CredentialError::Unknown)
+    let presented = find_token(app, &hash).await.map_err(CredentialError::Unknown)?;
+    if cached.is_none() {
+        HASHES.put(fingerprint, hash);
+    }
+    Ok(KnownClient { presented, job: None })
 }
 
 /// Like [`find`], for a reader of documentation, who sends only the hash of a token or of the secret of a session. Scripts in documentation can add
@@ -143,9 +149,6 @@ pub(crate) fn known_credential(app: &App, headers: &HeaderMap) -> Option<TokenHa
 /// Returns the account of the credential in `headers` if it may read everything that the account can see. Returns `None` if the answer would need a
 /// wait.
 pub(crate) fn reader_now(app: &App, headers: &HeaderMap) -> Option<Arc<Account>> {
-    static ACCEPTED: LazyLock<Counter> = LazyLock::new(
-        || metrics::counter!("cratekeeper_token_checks_total", "outcome" => "accepted"),
-    );
     // This check must come first, as for every read: see `Caller::identify`.
     if !app.cluster.knows_tokens_now() {
         return None;
@@ -160,8 +163,14 @@ pub(crate) fn reader_now(app: &App, headers: &HeaderMap) -> Option<Arc<Account>>
     if grant.reads_only().is_some() {
         return None;
     }
-    ACCEPTED.increment(1);
+    count_check("accepted");
     Some(presented.account)
+}
+
+pub(super) fn count_check(outcome: &'static str) {
+    static CHECKS: Handles<&str, Counter> = Handles::empty();
+    let create = || metrics::counter!("cratekeeper_token_checks_total", "outcome" => outcome);
+    CHECKS.get(outcome, create).increment(1);
 }
 
 /// Returns what a credential allows, or why it is not in force.
@@ -212,7 +221,7 @@ pub(crate) async fn find_job(
 fn trusted(app: &App, job: &VerifiedToken) -> Result<PresentedCredential, ApiError> {
     // Older nodes would refuse it, so only some requests of the job would succeed.
     if job.is_exchanged && app.cluster.feature_level()? < Feature::EXCHANGED_TOKENS.level {
-        let sentence = "this registry does not accept this form of an identity token yet; exchange the identity token again";
+        let sentence = "this registry does not accept this form of an OIDC token yet; exchange the OIDC token again";
         return Err(Rejection::unauthenticated(sentence).into());
     }
     let mut presented = app.cluster.job::<ApiError>(&TokenHash(job.hash), || {

@@ -27,7 +27,7 @@ pub(super) fn forbid_transformation(response: &mut Response) {
     }
     headers.entry(CONTENT_ENCODING).or_insert(HeaderValue::from_static("identity"));
     if let Some(caching) = headers.get(CACHE_CONTROL).and_then(|it| it.to_str().ok()) {
-        let extended = format!("{caching}, no-transform");
+        let extended = [caching, ", no-transform"].concat();
         set_header(headers, CACHE_CONTROL, &extended);
     }
 }

@@ -1,6 +1,8 @@
 //! Limits the time until the response to a read begins. An upstream can stall for minutes, and load balancers would drop a node that is
 //! silent for so long. Fetches are tasks of their own, so they continue, and the client's next request joins them.
 
+use std::pin::pin;
+
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
 use cratekeeper_services::addresses::{OldRequest, TrailingSlash};
@@ -51,13 +53,13 @@ pub async fn answered_in_time(
     let needs_length = request.version() == Version::HTTP_10 && request.method() != Method::HEAD;
     let redirect = if is_limited { Redirect::prepare(app, &mut request) } else { None };
 
-    let answering = async {
+    let answering = pin!(async {
         let response = answer(request).await;
         if !needs_length {
             return response;
         }
         Box::pin(with_length(app, response, deadline)).await.into_response()
-    };
+    });
     if !is_limited {
         return answering.await;
     }

@@ -1,6 +1,7 @@
 //! Processing around every request: a request ID, a log line, metrics, and errors as JSON.
 
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
@@ -33,6 +34,8 @@ use crate::response::caching::forbid_transformation;
 use crate::response::measure::{CountingBody, FinishedRequest};
 use crate::response::protocol::Protocol;
 
+/// Target of the log line of each request.
+pub const LOG_TARGET: &str = module_path!();
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 /// One of the few headers that cargo prints when a request failed.
 const PRINTED_BY_CARGO: HeaderName = HeaderName::from_static("x-amz-request-id");
@@ -77,14 +80,12 @@ pub async fn envelope(
         request = request.map(|body| unread.of(CountingBody::body(body, received, ())));
     }
 
-    let answering = async {
-        let mut response = answer(request).await;
-        if matches!(protocol, Protocol::Images) {
-            error::pass_on_throttling(&mut response);
-        }
-        error::render(response, &active.id, protocol.error_body())
-    };
-    let mut response = answering.instrument(span.clone()).await;
+    // Pinned in place, because each move would copy the state of all inner layers.
+    let mut response = pin!(answer(request)).instrument(span.clone()).await;
+    if matches!(protocol, Protocol::Images) {
+        error::pass_on_throttling(&mut response);
+    }
+    response = span.in_scope(|| error::render(response, active.id(), protocol.error_body()));
     if is_npm && matches!(protocol, Protocol::Npm) {
         // npm prints both the status line and the body, so it would show the message twice.
         response.extensions_mut().remove::<ReasonPhrase>();
@@ -156,7 +157,8 @@ enum Route {
 
 /// A request in progress, with the data for its log line and metrics. It ends with the body of its answer.
 struct ActiveRequest {
-    id: String,
+    /// In hexadecimal digits.
+    id: [u8; 32],
     /// ID that the client has sent.
     client_id: Option<String>,
     /// ID of the trace that contains the request, if it is traced.
@@ -183,8 +185,10 @@ impl ActiveRequest {
         login: LoginForLog,
     ) -> ActiveRequest {
         in_flight().increment(1.0);
+        let mut digits = [0; 32];
+        let _fits = hex::encode_to_slice(id.0, &mut digits);
         ActiveRequest {
-            id: hex::encode(id.0),
+            id: digits,
             client_id: client_request_id(headers),
             trace_id: None,
             client,
@@ -199,6 +203,10 @@ impl ActiveRequest {
         }
     }
 
+    fn id(&self) -> &str {
+        str::from_utf8(&self.id).unwrap_or_default()
+    }
+
     fn route(&self) -> &str {
         match &self.route {
             Route::Matched(path) => path.as_str(),
@@ -209,7 +217,7 @@ impl ActiveRequest {
 
     /// Adds the headers that every response has.
     fn add_headers(&self, headers: &mut HeaderMap) {
-        if let Ok(value) = HeaderValue::from_str(&self.id) {
+        if let Ok(value) = HeaderValue::from_maybe_shared(Bytes::from_owner(self.id)) {
             headers.insert(REQUEST_ID, value.clone());
             headers.insert(PRINTED_BY_CARGO, value);
         }
@@ -229,7 +237,7 @@ impl ActiveRequest {
             http.request.method = self.method,
             http.route = self.route(),
             http.response.status_code = Empty,
-            request = self.id,
+            request = self.id(),
             trace_id = Empty,
         );
         self.trace_id = trace::continue_from(&span, headers);
@@ -259,7 +267,7 @@ impl Drop for ActiveRequest {
         };
         finished.measure();
         tracing::info!(
-            request = self.id,
+            request = self.id(),
             client_request = self.client_id,
             trace_id = self.trace_id,
             client = self.client.map(|client| tracing::field::display(client.0)),

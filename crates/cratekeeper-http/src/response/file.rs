@@ -18,7 +18,7 @@ use http::header::{
 use http::{HeaderMap, HeaderName, Method};
 
 use super::ranges::{content, wanted_part};
-use super::{etag, set_header};
+use super::{HEADERS_CAPACITY, etag, set_header};
 use crate::error::{ApiError, not_modified};
 use crate::time::{http_date, parse_http_date};
 
@@ -219,6 +219,7 @@ impl<'a> FileResponse<'a> {
             Some(bytes) if self.has_ranges => content(body, part, bytes),
             bytes => {
                 let mut response = Response::new(body);
+                response.headers_mut().reserve(HEADERS_CAPACITY);
                 response.headers_mut().extend(bytes.map(|it| (CONTENT_LENGTH, it.into())));
                 response
             }

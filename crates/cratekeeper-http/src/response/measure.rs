@@ -20,7 +20,6 @@ struct Answer {
     status: u16,
 }
 
-#[derive(Clone)]
 struct Series {
     requests: Counter,
     duration: Histogram,
@@ -30,22 +29,6 @@ struct Series {
 
 thread_local! {
     static KNOWN: RefCell<HashMap<String, Vec<(Answer, Series)>>> = RefCell::default();
-}
-
-fn series(route: &str, answer: Answer) -> Series {
-    let known = |all: &HashMap<String, Vec<(Answer, Series)>>| {
-        let found = all.get(route)?.iter().find(|(known, _)| *known == answer)?;
-        Some(found.1.clone())
-    };
-    KNOWN.with_borrow_mut(|all| match known(all) {
-        Some(series) => series,
-        None => {
-            let series = Series::new(route, answer);
-            let of_route = all.entry(route.to_owned()).or_default();
-            of_route.push((answer, series.clone()));
-            series
-        }
-    })
 }
 
 impl Series {
@@ -81,7 +64,18 @@ pub(crate) struct FinishedRequest<'a> {
 impl FinishedRequest<'_> {
     pub(crate) fn measure(&self) {
         let answer = Answer { method: self.method, status: self.status.unwrap_or(0) };
-        let series = series(self.route, answer);
+        KNOWN.with_borrow_mut(|all| {
+            let mut of_route = all.get(self.route).into_iter().flatten();
+            if let Some((_, series)) = of_route.find(|(known, _)| *known == answer) {
+                return self.add_to(series);
+            }
+            let series = Series::new(self.route, answer);
+            self.add_to(&series);
+            all.entry(self.route.to_owned()).or_default().push((answer, series));
+        });
+    }
+
+    fn add_to(&self, series: &Series) {
         series.requests.increment(1);
         series.duration.record(self.duration.as_secs_f64());
         series.received.increment(self.received);

@@ -3,7 +3,9 @@
 use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
+use cratekeeper_base::Handles;
 use http::Method;
+use metrics::Counter;
 
 use crate::error::{ApiError, outcome_of};
 use crate::request::reading::only_reads;
@@ -52,10 +54,13 @@ impl Measured {
 
 impl Drop for Measured {
     fn drop(&mut self) {
-        metrics::counter!(
-            "cratekeeper_package_requests_total",
-            "format" => self.format, "operation" => self.operation, "outcome" => self.outcome
-        )
-        .increment(1);
+        static REQUESTS: Handles<[&str; 3], Counter> = Handles::empty();
+        let create = || {
+            metrics::counter!(
+                "cratekeeper_package_requests_total",
+                "format" => self.format, "operation" => self.operation, "outcome" => self.outcome
+            )
+        };
+        REQUESTS.get([self.format, self.operation, self.outcome], create).increment(1);
     }
 }

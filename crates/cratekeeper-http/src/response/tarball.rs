@@ -19,9 +19,9 @@ pub(crate) fn name_tarball(response: &mut Response, file_name: &str) {
 
 /// Returns the header with which browsers save a file under this name. Plain files can have quotes and any Unicode in theirs.
 pub fn disposition(file_name: &str) -> HeaderValue {
-    let is_plain = |letter: char| letter.is_ascii_graphic() && !"\"\\%".contains(letter);
+    let is_plain = |letter: char| letter.is_ascii_graphic() && !matches!(letter, '"' | '\\' | '%');
     let text = if file_name.chars().all(is_plain) {
-        format!("attachment; filename=\"{file_name}\"")
+        ["attachment; filename=\"", file_name, "\""].concat()
     } else {
         let encoded = encode(file_name).replace('@', "%40");
         format!("attachment; filename*=UTF-8''{encoded}")
