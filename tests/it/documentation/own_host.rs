@@ -214,6 +214,9 @@ impl Site {
                 }
             }
         }
+        // The fast path of the index redirects, too, and the token does not follow.
+        let index = page.replace(PAGE, "/index/an/vi/anvils");
+        Client::trusting("", who.token(), &self.authorities).get(&index).await.expect_status(401);
         reader.submit("/logout", &[]).await;
         assert_eq!(reader.cookie(COOKIE), None, "after signing out");
     }

@@ -40,6 +40,16 @@ async fn every_request_is_logged_with_its_id_on_one_node() {
     assert_eq!(line["sent_bytes"], published.body.len());
     assert!(line["duration_ms"].as_f64().is_some_and(|it| it > 0.0), "{line}");
 
+    // The first request skips the router, and the second one cannot.
+    for (path, status) in [("/index/lo/gg/logged", 200), ("/index/mi/ss/missing", 404)] {
+        let file = admin.get(path).await;
+        let read = line_about(&cluster.nodes[0], file.header("x-request-id").expect("an id")).await;
+        assert_eq!(read["route"], "/index/{*path}");
+        assert_eq!(read["status"], status);
+        assert_eq!(read["login"], "admin");
+        assert_eq!(read["sent_bytes"], file.body.len());
+    }
+
     let query = "/api/v1/crates?q=secret-word&per_page=5";
     let found = admin.get(query).await.expect_ok("a search");
     let id = found.header("x-request-id").expect("an id").to_owned();
@@ -68,6 +78,7 @@ async fn only_faults_show_cargo_their_request_id_on_one_node() {
     let id = fault.header("x-request-id").expect("an id");
     let named = format!("(request {id})");
     assert!(fault.detail().ends_with(&named), "{}", fault.detail());
+    line_about(&cluster.nodes[0], id).await;
     let said = cluster.nodes[0].said();
     let logged = said.lines().any(|line| line.contains("\"ERROR\"") && line.contains(id));
     assert!(logged, "the fault is in the log under the same id");

@@ -2,9 +2,17 @@
 
 use cratekeeper_cluster::{CrateSummary, VersionSummary};
 use cratekeeper_domain::{CrateName, Rejection, Version};
+use cratekeeper_services::addresses::docs_url::plain_host;
+use cratekeeper_services::addresses::requested_host;
 use cratekeeper_services::app::{App, ReadAccess};
 
 use crate::request::lookup::crates::is_limited;
+
+/// Returns whether documentation has a host name of its own, and this request is for such a host.
+pub fn is_for_docs_host<B>(app: &App, request: &http::Request<B>) -> bool {
+    let host = || requested_host(request.uri(), request.headers()).unwrap_or_default();
+    app.settings.docs_url.as_ref().is_some_and(|docs| docs.has(&plain_host(host())))
+}
 
 /// Returns the path of the first page, if the version has documentation and this registry can show it.
 pub fn first_page(app: &App, krate: &CrateName, version: &VersionSummary) -> Option<String> {
@@ -48,11 +56,11 @@ pub const NEEDS_OWN_HOST: &str = "documentation of private crates needs a host n
 pub fn must_be_shown(app: &App, krate: &CrateName) -> Result<(), Rejection> {
     let why = match (app.settings.read_access, &app.settings.docs_url) {
         (ReadAccess::Public, _) if is_limited(app, krate) => {
-            "it has a reading limit, but people read documentation here without a sign-in"
+            "it has restricted read permissions, but people read documentation here without a sign-in"
         }
         (ReadAccess::Authenticated, None) => NEEDS_OWN_HOST,
         (ReadAccess::Authenticated, Some(docs)) if !docs.by_crate && is_limited(app, krate) => {
-            "a crate with a reading limit needs a host name of its own. Ask an administrator to set docs.url with a `*`"
+            "a crate with restricted read permissions needs a host name of its own. Ask an administrator to set docs.url with a `*`"
         }
         (ReadAccess::Public | ReadAccess::Authenticated, _) => return Ok(()),
     };

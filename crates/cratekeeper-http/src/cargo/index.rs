@@ -16,14 +16,16 @@ use bytes::Bytes;
 use cratekeeper_api::IndexConfig;
 use cratekeeper_cluster::IndexFile;
 use cratekeeper_domain::name_at_index_path;
+use cratekeeper_services::addresses::OldRequest;
 use cratekeeper_services::app::{App, ReadAccess};
-use http::header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, VARY};
+use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, ETAG, VARY};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use http_body_util::Full;
 use metrics::Counter;
 use serde::Serialize;
 pub use wrong_url::without_index_path;
 
+use super::documentation::is_for_docs_host;
 use crate::error::{ApiError, ErrorKind};
 use crate::request::caller::{Caller, LoginForLog};
 use crate::request::credential::reader_now;
@@ -32,7 +34,7 @@ use crate::request::lookup::crates;
 use crate::request::probe::end_probe;
 use crate::response::caching::{depends_on_host, freshness};
 use crate::response::compressed::{Encoding, Form, cached_form, compressed};
-use crate::response::{envelope, etag};
+use crate::response::{HEADERS_CAPACITY, envelope, etag};
 
 /// Where Git looks for the branches of a repository at `/index/`.
 const GIT_REFS: &str = "/index/info/refs";
@@ -157,18 +159,20 @@ async fn read_file(
     Ok(conditional_response(app, headers, &file, form).map(Body::new))
 }
 
-/// Returns the caller of a request that can skip the router. `None` unless the caller may read, no rate limit applies, and no trace is
-/// recorded.
+/// Returns the caller of a request that can skip the router. `None` unless the caller may read, and no middleware would act on the request.
 pub(crate) fn fast_path_reader<B>(app: &App, request: &http::Request<B>) -> Option<LoginForLog> {
     let needs_router = request.method() != Method::GET
         || app.settings.rate_limit.is_some()
         || app.cluster.is_draining()
-        || envelope::are_traced();
+        || envelope::are_traced()
+        || is_for_docs_host(app, request)
+        || request.extensions().get::<OldRequest>().is_some()
+        || end_probe(request.uri(), request.headers()).is_err();
     if needs_router {
         return None;
     }
     let login = LoginForLog::default();
-    if app.settings.read_access == ReadAccess::Authenticated {
+    if !app.is_public() || request.headers().contains_key(AUTHORIZATION) {
         login.set(reader_now(app, request.headers())?.login.as_str());
     }
     Some(login)
@@ -220,6 +224,7 @@ pub(crate) fn index_response(
     bytes: Option<Bytes>,
 ) -> Response<Full<Bytes>> {
     let mut response = Response::new(Full::default());
+    response.headers_mut().reserve(HEADERS_CAPACITY);
     if let Some(bytes) = bytes {
         let headers = response.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));

@@ -11,6 +11,7 @@ use cratekeeper_api::MirrorConfig;
 use cratekeeper_cluster::UpstreamFile;
 use cratekeeper_mirror::{Mirror, Origin};
 use cratekeeper_services::app::App;
+use futures::FutureExt;
 use http::header::AGE;
 use http::{HeaderMap, HeaderValue, Uri};
 use http_body_util::Full;
@@ -159,7 +160,7 @@ pub(crate) fn fast_path<B>(
     let (upstream, path) = requested(request.uri().path())?;
     let login = fast_path_reader(app, request)?;
     let headers = request.headers();
-    let mirror = app.mirrors.get(upstream)?;
+    let mirror = lookup::mirror(app, None, upstream).now_or_never()?.ok()?;
     let krate = mirror.krate_at(path)?;
     let known_position = etag::known_position(headers);
     let mut file = app.cluster.upstream_file_at_once(&krate, known_position)?;

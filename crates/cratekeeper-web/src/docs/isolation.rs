@@ -3,13 +3,12 @@
 use axum::extract::Request;
 use axum::response::Response;
 use cratekeeper_domain::RequestId;
+use cratekeeper_http::cargo::documentation::is_for_docs_host;
 use cratekeeper_http::error::unexplained;
 use cratekeeper_pages::DocsProblemPage;
 use cratekeeper_services::app::App;
 use http::header::{ACCEPT, ALLOW, CONTENT_SECURITY_POLICY, CONTENT_TYPE, REFERRER_POLICY};
 use http::{HeaderMap, HeaderName, HeaderValue};
-
-use super::own_host::is_there;
 
 /// In a sandbox, a page has no access to cookies, storage and other pages of this host. Everything that rustdoc needs works.
 const POLICY: &str = "sandbox allow-scripts allow-popups allow-popups-to-escape-sandbox; default-src 'none'; \
@@ -31,7 +30,7 @@ pub async fn isolated(
     answer: impl AsyncFnOnce(Request) -> Response,
 ) -> Response {
     let path = request.uri().path().strip_prefix("/docs/");
-    let has_own_host = is_there(app, &request);
+    let has_own_host = is_for_docs_host(app, &request);
     if path.is_none() && !has_own_host {
         return answer(request).await;
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::{FromRequestParts, Request};
 use axum::response::{IntoResponse, Response};
+use cratekeeper_http::cargo::documentation::is_for_docs_host;
 use cratekeeper_http::error::{ApiError, found};
 use cratekeeper_http::request::caller::Caller;
 use cratekeeper_services::addresses::docs_url::{SIGNED_IN, plain_host};
@@ -15,13 +16,6 @@ use http::uri::PathAndQuery;
 use url::form_urlencoded::byte_serialize;
 
 use super::isolation::names_html;
-
-/// Returns whether documentation has a host name of its own, and this request is for such a host.
-pub(super) fn is_there(app: &App, request: &Request) -> bool {
-    let host = requested_host(request.uri(), request.headers()).unwrap_or_default();
-    let docs = app.settings.docs_url.as_ref();
-    docs.is_some_and(|docs| docs.has(&plain_host(host)))
-}
 
 /// Leads browsers to the host that has what they ask for. Pages and the API are never next to scripts of authors.
 pub async fn separated(
@@ -39,7 +33,7 @@ pub async fn separated(
             (!is_here).then(|| url.to_string())
         }
         // Pages about errors need the styles.
-        None if is_there(app, &request) && !path.starts_with("/assets/") => {
+        None if is_for_docs_host(app, &request) && !path.starts_with("/assets/") => {
             Some(format!("{}{path}", app.settings.public_url))
         }
         None => None,
