@@ -12,18 +12,29 @@ use std::time::{Duration, Instant};
 const QUEUE_BYTES_MAX: usize = 4 << 20;
 /// Pause after each write. Under load, lines then form batches, and requests do not have to wake the thread.
 const BATCH_INTERVAL: Duration = Duration::from_millis(1);
+/// Pause after a batch of [`BUSY_LINES_MIN`] lines. Each wakeup takes a core from requests, but a killed process loses what is queued.
+const BUSY_INTERVAL: Duration = Duration::from_millis(10);
+const BUSY_LINES_MIN: usize = 8;
+/// A buffer keeps this much memory for the next batch.
+const SPARE_BYTES_MAX: usize = 512 << 10;
 /// How long a process that ends waits for the reader.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Most panics do not end the process, so their thread is still needed.
 const PANIC_TIMEOUT: Duration = Duration::from_millis(100);
 
 static WRITER: OnceLock<Thread> = OnceLock::new();
-static QUEUE: Mutex<Queue> =
-    Mutex::new(Queue { lines: VecDeque::new(), bytes: 0, received: 0, finished: 0, dropped: 0 });
+static QUEUE: Mutex<Queue> = Mutex::new(Queue {
+    bytes: VecDeque::new(),
+    lengths: VecDeque::new(),
+    received: 0,
+    finished: 0,
+    dropped: 0,
+});
 
 struct Queue {
-    lines: VecDeque<Vec<u8>>,
-    bytes: usize,
+    bytes: VecDeque<u8>,
+    /// Size of each line in `bytes`.
+    lengths: VecDeque<usize>,
     /// Number of lines since the start.
     received: u64,
     /// All lines up to this number are written or dropped.
@@ -37,7 +48,7 @@ pub struct LogWriter;
 impl Write for LogWriter {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let Some(writer) = WRITER.get() else { return io::stderr().write(line) };
-        queue().push(line.to_vec());
+        queue().push(line);
         writer.unpark();
         Ok(line.len())
     }
@@ -49,16 +60,16 @@ impl Write for LogWriter {
 
 impl Queue {
     /// Drops the oldest lines if the queue is full, because the last ones explain why a process has ended.
-    fn push(&mut self, line: Vec<u8>) {
-        self.bytes += line.len();
-        while self.bytes > QUEUE_BYTES_MAX
-            && let Some(oldest) = self.lines.pop_front()
+    fn push(&mut self, line: &[u8]) {
+        while self.bytes.len() + line.len() > QUEUE_BYTES_MAX
+            && let Some(oldest) = self.lengths.pop_front()
         {
-            self.bytes -= oldest.len();
+            self.bytes.drain(..oldest);
             self.dropped += 1;
         }
 
-        self.lines.push_back(line);
+        self.bytes.extend(line);
+        self.lengths.push_back(line.len());
         self.received += 1;
     }
 }
@@ -93,19 +104,22 @@ fn queue() -> MutexGuard<'static, Queue> {
 }
 
 fn keep_writing() {
+    let mut batch = VecDeque::new();
     loop {
         thread::park();
         let (lines, last) = {
             let mut queue = queue();
-            queue.bytes = 0;
-            (Vec::from(std::mem::take(&mut queue.lines)), queue.received)
+            std::mem::swap(&mut queue.bytes, &mut batch);
+            (queue.lengths.drain(..).count(), queue.received)
         };
 
-        if io::stderr().write_all(&lines.concat()).is_err() {
-            queue().dropped += lines.len() as u64;
+        if io::stderr().write_all(batch.make_contiguous()).is_err() {
+            queue().dropped += lines as u64;
         }
         queue().finished = last;
-        thread::sleep(BATCH_INTERVAL);
+        batch.clear();
+        batch.shrink_to(SPARE_BYTES_MAX);
+        thread::sleep(if lines < BUSY_LINES_MIN { BATCH_INTERVAL } else { BUSY_INTERVAL });
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod catalogue;
 mod logs;
+mod request_lines;
 mod samples;
 mod scrape;
 mod traces;

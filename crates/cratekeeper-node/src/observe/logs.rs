@@ -2,13 +2,15 @@
 
 use anyhow::Context;
 use cratekeeper_base::log_queue::{self, LogWriter};
-use tracing::Metadata;
 use tracing::level_filters::LevelFilter;
+use tracing::{Dispatch, Metadata, Subscriber};
 use tracing_subscriber::filter::{EnvFilter, FilterExt, filter_fn};
 use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, Registry, fmt, reload};
 
+use super::request_lines::RequestLines;
 use super::traces::{self, Traces};
 use crate::config::{LogFormat, LogSettings};
 
@@ -64,27 +66,47 @@ pub(crate) fn install(
     traces: Option<&Traces>,
 ) -> anyhow::Result<LevelSwitch> {
     let (levels, switch) = reload::Layer::new(filter(&settings.level)?);
-    let events =
-        filter_fn(|it: &Metadata<'_>| it.is_event()).with_max_level_hint(LevelFilter::TRACE);
-    // Spans are used only for traces, so none are created if traces are off.
-    let spans_made = traces.is_some();
-    let requests = filter_fn(move |it| spans_made && it.is_span() && it.target() == REQUEST)
-        .with_max_level_hint(if spans_made { LevelFilter::INFO } else { LevelFilter::OFF });
-
     log_queue::start().context("start the thread of the log")?;
-    let logs = fmt::layer().with_writer(|| LogWriter);
-    let logs = match settings.format {
-        LogFormat::Text => {
-            logs.with_ansi(std::io::IsTerminal::is_terminal(&std::io::stderr())).boxed()
-        }
-        LogFormat::Json => logs.json().flatten_event(true).with_span_list(false).boxed(),
-    };
-    Registry::default()
-        .with(logs.with_filter(events.and(levels).or(requests)))
-        .with(traces.map(traces::layer))
+    subscriber(levels, settings.format, traces)
         .try_init()
         .map_err(|error| anyhow::anyhow!("install the log: {error}"))?;
     Ok(LevelSwitch(switch))
+}
+
+fn subscriber(
+    levels: reload::Layer<EnvFilter, Registry>,
+    format: LogFormat,
+    traces: Option<&Traces>,
+) -> Dispatch {
+    let events = filter_fn(|it: &Metadata<'_>| it.is_event());
+    let Some(traces) = traces else {
+        // These filters must be global. The filter of a single layer can leave spans enabled, and those turn off the fast path of the index.
+        return Registry::default().with(levels).with(lines(format)).with(events).into();
+    };
+
+    let requests = filter_fn(|it| it.is_span() && it.target() == REQUEST)
+        .with_max_level_hint(LevelFilter::INFO);
+    let logged = events.with_max_level_hint(LevelFilter::TRACE).and(levels).or(requests);
+    Registry::default().with(lines(format).with_filter(logged)).with(traces::layer(traces)).into()
+}
+
+fn lines<S>(format: LogFormat) -> Box<dyn Layer<S> + Send + Sync>
+where
+    S: Subscriber + for<'span> LookupSpan<'span>,
+{
+    let layer = fmt::layer::<S>().with_writer(|| LogWriter);
+    match format {
+        LogFormat::Text => layer
+            .with_ansi(std::io::IsTerminal::is_terminal(&std::io::stderr()))
+            .map_event_format(|general| RequestLines { format, general })
+            .boxed(),
+        LogFormat::Json => layer
+            .json()
+            .flatten_event(true)
+            .with_span_list(false)
+            .map_event_format(|general| RequestLines { format, general })
+            .boxed(),
+    }
 }
 
 fn filter(level: &str) -> anyhow::Result<EnvFilter> {
@@ -133,6 +155,16 @@ mod tests {
             ),
             "cratekeeper_services=info,cratekeeper_backup=info,cratekeeper_backup=off,cratekeeper_services::storage::usage=off"
         );
+    }
+
+    #[test]
+    fn no_span_is_enabled_without_traces() {
+        let (levels, _handle) = reload::Layer::new(filter("info").unwrap());
+        let _default = subscriber(levels, LogFormat::Json, None).set_default();
+        assert!(!tracing::span_enabled!(target: REQUEST, Level::INFO));
+        assert!(tracing::info_span!(target: REQUEST, "request").is_disabled());
+        assert!(event_enabled!(Level::INFO));
+        assert!(!event_enabled!(Level::DEBUG));
     }
 
     #[test]
