@@ -12,7 +12,6 @@
 //! | `blocks` | the format of a copy |
 
 mod blocks;
-mod buffers;
 mod directory;
 mod downloads;
 mod fill;

@@ -6,6 +6,7 @@ mod durable;
 mod files;
 pub(crate) mod objects;
 pub(crate) mod reading;
+mod volume;
 
 use std::collections::HashSet;
 use std::fs::{self, File};
@@ -17,6 +18,7 @@ use std::time::Duration;
 use cratekeeper_base::with_causes;
 use parking_lot::Mutex;
 
+use self::volume::Volume;
 use crate::condition::Condition;
 use crate::directory_calls::{Calls, READ_WITHIN, WRITE_WITHIN};
 use crate::error::{StoreError, StoreResult, at};
@@ -45,6 +47,7 @@ pub struct Disk {
     prepared: Arc<AtomicBool>,
     /// Directories whose own names are already synced to disk, and in which a crash has left nothing behind.
     named: Arc<Mutex<HashSet<PathBuf>>>,
+    volume: Arc<Volume>,
     pub(crate) proven: VerifiedFiles,
     pub(crate) in_backup: bool,
 }
@@ -55,7 +58,7 @@ enum DiskError {
         "an earlier write to {0} could not be synced; this node stores no more tarballs until it restarts"
     )]
     FsyncFailed(PathBuf),
-    #[error("{0} is not a tarball store; is the volume mounted?")]
+    #[error("{0} is not a blob storage directory; is the volume mounted?")]
     NoStore(PathBuf),
     #[error("{0} is a link to a directory that does not exist; is the volume mounted?")]
     Dangling(PathBuf),
@@ -98,6 +101,7 @@ impl Disk {
             flat: Arc::default(),
             prepared: Arc::default(),
             named: Arc::default(),
+            volume: Arc::default(),
             proven: VerifiedFiles::default(),
             in_backup: false,
         }

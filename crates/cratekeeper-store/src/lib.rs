@@ -10,6 +10,7 @@
 //! A store in a bucket can have a [`DiskCache`], which serves the downloads of clients.
 
 mod bucket;
+mod buffers;
 mod cache;
 mod claim;
 mod condition;

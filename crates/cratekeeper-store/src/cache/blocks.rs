@@ -10,8 +10,8 @@ use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use crc32c::{crc32c, crc32c_append};
 
-use super::buffers::Buffer;
 use super::{READS, WRITES};
+use crate::buffers::Buffer;
 use crate::directory_calls::READ_WITHIN;
 use crate::page_cache::read_cached;
 

@@ -129,8 +129,8 @@ impl DiskCache {
         };
         let path = self.0.directory.copy(&checksum);
         let file = Arc::new(match open_cached(&path) {
-            Some(file) => file,
-            None => Box::pin(READS.run(READ_WITHIN, || File::open(path))).await??,
+            Ok(file) => file,
+            Err(_) => Box::pin(READS.run(READ_WITHIN, || File::open(path))).await??,
         });
 
         if must_touch {

@@ -30,13 +30,15 @@ impl Disk {
 
     pub(crate) async fn read(&self, checksum: &Checksum) -> StoreResult<(u64, ChunkStream)> {
         let checksum = *checksum;
-        let opened = self.look(move |disk| disk.open_file(&checksum)).await?;
+        let opened = match self.open_file_now(&checksum) {
+            Ok(opened) => Some(opened),
+            Err(_) => Box::pin(self.look(move |disk| disk.open_file(&checksum))).await?,
+        };
         let (file, bytes) = opened.ok_or(StoreError::Absent(checksum.into()))?;
         if bytes == 0 && checksum != Checksum::of(b"") {
             return Err(StoreError::Corrupt(checksum.into()));
         }
-        // The next byte shows whether the file has become longer.
-        let chunks = chunks(file, 0..bytes + 1);
+        let chunks = chunks(file, 0..bytes);
         let stream = verified::stream(checksum.into(), checksum, &self.proven, chunks);
         Ok((bytes, stream))
     }
@@ -67,17 +69,26 @@ impl Disk {
         self.flat.store(true, Ordering::Release);
     }
 
-    /// Returns where a tarball can be: in `ab`, and in `ab/cd`.
-    fn places(&self, checksum: &Checksum) -> [PathBuf; 2] {
+    /// Returns the path of a tarball in `ab`, or else in `ab/cd`.
+    fn tarball_path(&self, checksum: &Checksum, is_flat: bool) -> PathBuf {
         let name = checksum.to_string();
-        let (outer, file) = (self.root.join(&name[..2]), format!("{name}.crate"));
-        [outer.join(&file), outer.join(&name[2..4]).join(file)]
+        let (inner, slash) = if is_flat { ("", "") } else { (&name[2..4], "/") };
+        self.root.join([&name[..2], "/", inner, slash, &name, ".crate"].concat())
+    }
+
+    /// Like [`Disk::open_file`], but never waits. It chooses the same copy, because a repair replaces only the first one.
+    fn open_file_now(&self, checksum: &Checksum) -> io::Result<(File, u64)> {
+        let open = |is_flat| self.volume.open_now(&self.tarball_path(checksum, is_flat));
+        match open(true) {
+            Err(error) if error.kind() == ErrorKind::NotFound => open(false),
+            opened => opened,
+        }
     }
 
     /// Nodes that store the same tarball at the same time can use both places. If one of them cannot be read, the other one is used.
     fn find(&self, checksum: &Checksum) -> StoreResult<Option<(File, PathBuf)>> {
         let mut failed = None;
-        for place in self.places(checksum) {
+        for place in [true, false].map(|is_flat| self.tarball_path(checksum, is_flat)) {
             match File::open(&place) {
                 Ok(file) => return Ok(Some((file, place))),
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
@@ -93,7 +104,7 @@ impl Disk {
             self.is_there()?;
             return Ok(None);
         };
-        let bytes = file.metadata().map_err(at(&place))?.len();
+        let bytes = self.volume.inspect(&file).map_err(at(&place))?;
         Ok(Some((file, bytes)))
     }
 
@@ -109,8 +120,7 @@ impl Disk {
             tracing::warn!(%checksum, "replacing a corrupt tarball on the disk");
             place
         } else {
-            let [flat, nested] = self.places(checksum);
-            if self.flat.load(Ordering::Acquire) { flat } else { nested }
+            self.tarball_path(checksum, self.flat.load(Ordering::Acquire))
         };
         let directory = parent(&place);
         self.create_directory(directory)?;

@@ -86,13 +86,15 @@ impl Disk {
         range: Range<u64>,
     ) -> StoreResult<BoxStream<'static, io::Result<Bytes>>> {
         let object = *object;
-        let end = range.end;
-        let opened = self.look(move |disk| match disk.open_object(&object)? {
-            Some((_, bytes)) if bytes < end => Err(StoreError::Corrupt(object.into())),
-            Some((file, _)) => Ok(file),
+        let opened = match self.volume.open_now(&self.place(&object)) {
+            Ok(opened) => Some(opened),
+            Err(_) => Box::pin(self.look(move |disk| disk.open_object(&object))).await?,
+        };
+        match opened {
+            Some((_, bytes)) if bytes < range.end => Err(StoreError::Corrupt(object.into())),
+            Some((file, _)) => Ok(chunks(file, range).boxed()),
             None => Err(StoreError::Absent(object.into())),
-        });
-        Ok(chunks(opened.await?, range).boxed())
+        }
     }
 
     pub(crate) async fn object_bytes(&self, object: &ObjectId) -> StoreResult<Option<u64>> {
@@ -140,7 +142,7 @@ impl Disk {
             }
             opened => opened.map_err(at(&place))?,
         };
-        let bytes = file.metadata().map_err(at(&place))?.len();
+        let bytes = self.volume.inspect(&file).map_err(at(&place))?;
         Ok(Some((file, bytes)))
     }
 

@@ -15,20 +15,20 @@ thread_local! {
 }
 
 /// Bytes with arbitrary content, which the caller must overwrite.
-pub(super) struct Buffer {
+pub(crate) struct Buffer {
     memory: Vec<u8>,
     bytes: usize,
 }
 
 impl Buffer {
-    pub(super) fn new(bytes: usize) -> Buffer {
+    pub(crate) fn new(bytes: usize) -> Buffer {
         let spare = (bytes >= REUSED_BYTES_MIN).then(|| SPARE.with_borrow_mut(Vec::pop));
         let large_enough = spare.flatten().filter(|memory| memory.len() >= START + bytes);
         let memory = large_enough.unwrap_or_else(|| vec![0; START + bytes]);
         Buffer { memory, bytes }
     }
 
-    pub(super) fn truncate(&mut self, bytes: usize) {
+    pub(crate) fn truncate(&mut self, bytes: usize) {
         self.bytes = self.bytes.min(bytes);
     }
 }
