@@ -1,4 +1,4 @@
-//! Compares real clients at three nodes with a distant bucket, behind HAProxy, and at nginx with the same files on its disk. Both use TLS.
+//! Compares real clients at three nodes with a distant bucket, and at nginx with the same files on its disk. Both are behind HAProxy, with TLS.
 //! The nodes check a token and rules, and nginx is also their upstream.
 
 mod packages;
@@ -24,7 +24,10 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let scratch = directory.path();
     let (certificate, root) = (Certificate::write(scratch)?, scratch.join("root"));
     let nginx = Nginx::start(scratch, &root, &certificate, None, None).await?;
-    let public = PublicFiles { root, url: format!("https://{}", nginx.https) };
+    let baseline = free_address()?;
+    let _before_nginx =
+        Haproxy::start(scratch, baseline, &certificate, &[(nginx.http, nginx.http)]).await?;
+    let public = PublicFiles { root, url: format!("https://{baseline}") };
 
     let (garage, balancer) = (Garage::start(scratch, None).await?, free_address()?);
     let setup = Setup {
@@ -39,20 +42,20 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     };
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;
     rules::apply(&effort.cratekeeper, &nodes.nodes[0])?;
-    let _haproxy = Haproxy::start(scratch, balancer, &certificate, &nodes).await?;
+    let _before_nodes = Haproxy::start(scratch, balancer, &certificate, &nodes.addresses()).await?;
 
     let mut rows = Vec::new();
     for client in Client::ALL {
         let packages = Packages::add(effort, client, &public)?;
         let ours = Project::new(&packages, balancer, &certificate)?;
-        let theirs = Project::new(&packages, nginx.https, &certificate)?;
+        let theirs = Project::new(&packages, baseline, &certificate)?;
         warm_up(&nodes, &ours, &packages).await?;
         theirs.seconds()?;
 
         let pairs = effort.rounds * if effort.is_quick { 1 } else { 2 };
         let rounds = Effort::alternate_for(pairs, || ours.seconds(), || theirs.seconds())?;
         let what = format!("{}, three nodes with a bucket", packages.title());
-        rows.push(Row::close(&what, "nginx", &rounds, Demand::AtMost(1.05)));
+        rows.push(Row::close(&what, "nginx behind HAProxy", &rounds, Demand::AtMost(1.05)));
     }
     Ok(rows)
 }

@@ -1,7 +1,9 @@
-//! Measures three nodes with a distant bucket under the mixed load of a large company: at its peak, while S3 is down, and by their requests to S3.
+//! Measures three nodes with a distant bucket under the mixed load of a large company: at its peak, during background work, while S3 is down,
+//! and by their requests to S3.
 
 mod advisories;
 mod agent;
+mod background;
 mod filling;
 mod plan;
 mod progress;
@@ -21,6 +23,7 @@ use cratekeeper_bench::synthetic::company::catalog::{Catalog, Checksums, File};
 
 use super::Effort;
 use super::report::{Demand, Row};
+use background::Background;
 use plan::{Planner, Session};
 use progress::progress;
 use relay::{CAUSED_BY_LOAD, FILES};
@@ -42,7 +45,13 @@ struct Scale {
     /// Size of the new layers of an image.
     image_bytes: usize,
     peak_seconds: u64,
+    /// Duration of the peak with background work.
+    busy_seconds: u64,
     outage_seconds: u64,
+    /// Number of images that the audited team owns.
+    team_images: usize,
+    /// Memory limit of each node.
+    memory_mib: u32,
 }
 
 impl Scale {
@@ -51,21 +60,30 @@ impl Scale {
         lock_files: 36,
         image_bytes: 50_000_000,
         peak_seconds: 120,
+        busy_seconds: 60,
         outage_seconds: 600,
+        team_images: 50,
+        memory_mib: 1536,
     };
     const QUICK: Scale = Scale {
         catalog: Catalog::QUICK,
         lock_files: 24,
         image_bytes: 50_000_000,
         peak_seconds: 60,
+        busy_seconds: 60,
         outage_seconds: 30,
+        team_images: 5,
+        memory_mib: 512,
     };
     const TINY: Scale = Scale {
         catalog: Catalog::TINY,
         lock_files: 12,
         image_bytes: 1_000_000,
         peak_seconds: 5,
+        busy_seconds: 5,
         outage_seconds: 5,
+        team_images: 1,
+        memory_mib: 512,
     };
 
     fn of(effort: &Effort) -> Scale {
@@ -78,11 +96,13 @@ impl Scale {
 }
 
 struct Scenario {
+    scale: Scale,
     past: Past,
     /// The files that each node has sent before the peak.
     in_use: BTreeSet<File>,
     peak: Vec<Session>,
     span: Duration,
+    busy: Vec<Session>,
     outage: Vec<Session>,
 }
 
@@ -93,6 +113,7 @@ impl Scenario {
         let mut planner = Planner::new(catalog, scale.lock_files, scale.image_bytes);
         let in_use = planner.files.clone();
         let peak = planner.peak(span)?;
+        let busy = planner.peak(Duration::from_secs(scale.busy_seconds))?;
         // No node can read what only the outage requests.
         let stored =
             Vec::from_iter(planner.files.iter().copied().filter(|it| !it.version.is_new()));
@@ -107,7 +128,7 @@ impl Scenario {
             uploads: planner.first_uploads(),
             warm_up: planner.warm_up(),
         };
-        Ok(Scenario { past, in_use, peak, span, outage })
+        Ok(Scenario { scale, past, in_use, peak, span, busy, outage })
     }
 }
 
@@ -115,9 +136,11 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let scale = Scale::of(effort);
     let outage_span = Duration::from_secs(effort.outage_seconds.unwrap_or(scale.outage_seconds));
     let scenario = Scenario::new(scale, outage_span)?;
-    let site = Box::pin(Site::start(&effort.cratekeeper, &scenario.past)).await?;
+    let site =
+        Box::pin(Site::start(&effort.cratekeeper, &scenario.past, Some(scale.memory_mib))).await?;
 
     let mut rows = peak(&site, &scenario).await?;
+    rows.extend(busy_peak(&site, &scenario, &effort.cratekeeper).await?);
     if !outage_span.is_zero() {
         rows.extend(outage(&site, &scenario, outage_span).await?);
     }
@@ -139,7 +162,7 @@ async fn peak(site: &Site, scenario: &Scenario) -> anyhow::Result<Vec<Row>> {
         Row::alone("peak: downloads", " /s", &[rate], Demand::Nothing),
         Row::alone("peak: failed requests", "", &[tally.failures(|_| true)], Demand::AtMost(0.0)),
         Row::alone(
-            "peak: p99 of all requests",
+            "peak: p99 latency of all requests",
             " ms",
             &[tally.percentile_ms(99, |_| true)],
             Demand::AtMost(100.0),
@@ -149,13 +172,33 @@ async fn peak(site: &Site, scenario: &Scenario) -> anyhow::Result<Vec<Row>> {
     rows.extend([
         Row::alone("peak: files sent without S3", " %", &[100.0 * hits], Demand::Nothing),
         Row::alone(
-            "peak: processor time of all nodes",
+            "peak: CPU time of all nodes",
             " % of a core",
             &[100.0 * cores],
             Demand::Nothing,
         ),
-        memory(site, "peak")?,
+        tally.slowest_page("peak"),
+        memory(site, scenario, "peak")?,
     ]);
+    Ok(rows)
+}
+
+async fn busy_peak(site: &Site, scenario: &Scenario, binary: &Path) -> anyhow::Result<Vec<Row>> {
+    background::create_team(&site.nodes, binary, scenario.scale.team_images).await?;
+    let span = Duration::from_secs(scenario.scale.busy_seconds);
+    progress(&format!("the peak with background work begins, for {span:?}"));
+    let work = Background::start(&site.nodes, binary, span)?;
+    let tally = Tally::new(site.send(&scenario.busy, CONCURRENT_MAX).await?);
+
+    let what = "peak with background work";
+    let (failures, p99) = (tally.failures(|_| true), tally.percentile_ms(99, |_| true));
+    let mut rows = vec![
+        Row::alone(format!("{what}: failed requests"), "", &[failures], Demand::AtMost(0.0)),
+        Row::alone(format!("{what}: p99 latency of all requests"), " ms", &[p99], Demand::Nothing),
+        tally.slowest_page(what),
+    ];
+    rows.extend(work.finish(what)?);
+    rows.push(memory(site, scenario, what)?);
     Ok(rows)
 }
 
@@ -180,7 +223,7 @@ async fn outage(site: &Site, scenario: &Scenario, span: Duration) -> anyhow::Res
         Row::alone(format!("{what}: cached files fetched from the upstream"), "", &[fetched], none),
     ];
     rows.extend(tally.rows_by_kind(&what));
-    rows.push(memory(site, &what)?);
+    rows.push(memory(site, scenario, &what)?);
     Ok(rows)
 }
 
@@ -189,14 +232,14 @@ fn processor_time(site: &Site) -> anyhow::Result<Duration> {
 }
 
 /// The greatest value since the start counts.
-fn memory(site: &Site, what: &str) -> anyhow::Result<Row> {
+fn memory(site: &Site, scenario: &Scenario, what: &str) -> anyhow::Result<Row> {
     let mut peaks = Vec::new();
     for process in site.processes()? {
         peaks.push(process.memory()?.1 / MIB);
     }
-    let text = format!("{what}: memory of the largest node, of {peaks:.0?}");
+    let text = format!("{what}: peak RSS of the largest node, of {peaks:.0?}");
     let largest = peaks.into_iter().fold(0.0, f64::max);
-    Ok(Row::alone(text, " MiB", &[largest], Demand::AtMost(1024.0)))
+    Ok(Row::alone(text, " MiB", &[largest], Demand::AtMost(scenario.scale.memory_mib.into())))
 }
 
 /// Compares the requests to S3 in an hour of the peak with those of the previous release.
@@ -204,7 +247,7 @@ pub(crate) async fn count_requests(effort: &Effort) -> anyhow::Result<Vec<Row>> 
     let previous = effort.previous.as_ref().context("the part `s3-requests` needs --previous")?;
     // A larger registry would change no count.
     let scale = if effort.is_tiny { Scale::TINY } else { Scale::QUICK };
-    let scenario = Scenario::new(scale, Duration::ZERO)?;
+    let scenario = Scenario::new(Scale { busy_seconds: 0, ..scale }, Duration::ZERO)?;
     let ours = hourly_requests(&effort.cratekeeper, &scenario).await?;
     let theirs = hourly_requests(previous, &scenario).await?;
 
@@ -232,7 +275,7 @@ async fn hourly_requests(
     binary: &Path,
     scenario: &Scenario,
 ) -> anyhow::Result<BTreeMap<String, f64>> {
-    let site = Box::pin(Site::start(binary, &scenario.past)).await?;
+    let site = Box::pin(Site::start(binary, &scenario.past, None)).await?;
     progress(&format!("counting the requests of {}", binary.display()));
     let began = Instant::now();
     let tally = Tally::new(site.send(&scenario.peak, COUNTED_CONCURRENT_MAX).await?);

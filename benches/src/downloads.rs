@@ -141,7 +141,7 @@ async fn of_many_packages(effort: &Effort) -> anyhow::Result<Row> {
         costs.push((ours, few.cost(&nodes, &mut clients, span).await?));
     }
     Ok(Row::paired(
-        "processor time of a download, 10000 active packages",
+        "CPU time of a download, 10000 active packages",
         "µs",
         "100 active packages",
         &costs,

@@ -54,7 +54,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let work = [(each_ms(0), each_ms(1))];
     let memory = [(node.process()?.memory()?.0 / MIB, goproxy.memory()?.0 / MIB)];
     let what = "`go mod download` of a web framework, without cache";
-    let server = "processor time of the server for one of them";
+    let server = "CPU time of the server for one of them";
     let afterwards = "memory after these downloads";
     Ok(vec![
         Row::close(what, "goproxy", &rounds, Demand::AtMost(1.0)),

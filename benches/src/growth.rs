@@ -80,7 +80,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let mut rows = Vec::new();
     for (what, request) in REQUESTS {
         let rounds = meter.compare(effort, request, versions).await?;
-        let title = format!("processor time of {what}, {versions} versions in use");
+        let title = format!("CPU time of {what}, {versions} versions in use");
         rows.push(Row::paired(title, "ms", &format!("with {FEW_VERSIONS}"), &rounds, DEMAND));
     }
     rows.push(meter.first_poms(&public, poms).await?);
@@ -209,7 +209,7 @@ impl Meter<'_> {
         cost(share + 1..count - share).await?;
         let late = cost(count - share..count).await?;
 
-        let title = format!("processor time of {what}, last {share} of {count}");
+        let title = format!("CPU time of {what}, last {share} of {count}");
         Ok(Row::paired(title, "ms", &format!("first {share}"), &[(late, early)], DEMAND))
     }
 

@@ -1,4 +1,4 @@
-//! Debian's HAProxy in front of the nodes. It ends TLS, and takes turns between the nodes that are ready.
+//! Debian's HAProxy in front of the nodes, or of their baseline. It ends TLS, and takes turns between the servers that are ready.
 
 use std::fmt::Write;
 use std::net::SocketAddr;
@@ -7,7 +7,6 @@ use std::path::Path;
 use toml::Table;
 
 use super::nginx::Certificate;
-use super::node::Nodes;
 use super::process::{Process, listening};
 
 /// It repeats no request, so clients see each failure of a node.
@@ -39,25 +38,26 @@ impl Haproxy {
         ))?)
     }
 
+    /// Each server has an address for requests, and one for `/readyz`.
     pub(crate) async fn start(
         scratch: &Path,
         address: SocketAddr,
         certificate: &Certificate,
-        nodes: &Nodes,
+        servers: &[(SocketAddr, SocketAddr)],
     ) -> anyhow::Result<Haproxy> {
-        let (pem, config) = (scratch.join("haproxy.pem"), scratch.join("haproxy.cfg"));
+        let [pem, config, log] = ["pem", "cfg", "log"]
+            .map(|ending| scratch.join(format!("haproxy-{}.{ending}", address.port())));
         let chain = std::fs::read_to_string(&certificate.certificate)?;
         std::fs::write(&pem, chain + &std::fs::read_to_string(&certificate.key)?)?;
 
         let mut text = DEFAULTS.to_owned();
         writeln!(text, "  bind {address} ssl crt {} alpn h2,http/1.1", pem.display())?;
-        for (number, node) in nodes.nodes.iter().enumerate() {
-            writeln!(text, "  server node-{number} {} port {}", node.http, node.ops.port())?;
+        for (number, (http, ops)) in servers.iter().enumerate() {
+            writeln!(text, "  server node-{number} {http} port {}", ops.port())?;
         }
         std::fs::write(&config, text)?;
 
         let arguments = ["-db", "-f", &config.display().to_string()];
-        let log = scratch.join("haproxy.log");
         let process = Process::start(Path::new("/usr/sbin/haproxy"), &arguments, None, &log)?;
         listening(address).await?;
         Ok(Haproxy { _process: process })

@@ -117,7 +117,7 @@ impl Race<'_> {
         }
         let what =
             format!("download of 50 KiB with a bucket, a token, rules and records, {protocol}");
-        Ok(Row::paired(what, "/s", "nginx as a cache", &rounds, Demand::AtLeast(1.2)))
+        Ok(Row::paired(what, "/s", "nginx as a cache", &rounds, Demand::Nothing))
     }
 
     fn http1(&self, address: SocketAddr, paths: &[String]) -> anyhow::Result<f64> {

@@ -68,7 +68,7 @@ impl DockerRegistry {
         let config = scratch.join("docker-registry.yml");
         let files = scratch.join("docker-registry");
         let text = format!(
-            "version: 0.1\nlog: {{level: error, accesslog: {{disabled: true}}}}\n\
+            "version: 0.1\nlog: {{level: error}}\n\
              storage: {{cache: {{blobdescriptor: inmemory}}, filesystem: {{rootdirectory: {}}}}}\n\
              http: {{addr: '{http}', relativeurls: true}}\n{more}",
             files.display()

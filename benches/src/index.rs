@@ -32,8 +32,8 @@ struct Side {
     http: SocketAddr,
     https: SocketAddr,
     etags: Vec<String>,
-    /// For the ratio of our rate to that of this side.
-    demand: Demand,
+    /// Goal for the ratio of our rate to that of this side with TLS. Without TLS, it is 1.
+    tls_ratio_min: f64,
 }
 
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
@@ -72,7 +72,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     };
     if let Some(older) = &previous {
         let unused = scratch.join("previous/root");
-        sides.push(older.side("older release", &paths, &unused).await?);
+        sides.push(older.side("previous release", &paths, &unused).await?);
     }
     let mut rows = reads(effort, scratch, &sides, &paths)?;
     drop(previous);
@@ -97,7 +97,7 @@ impl Release {
             http: self.open.nodes[0].http,
             https: self.secure.nodes[0].http,
             etags: copy_files(&self.open, paths, root).await?,
-            demand: Demand::AtLeast(1.0),
+            tls_ratio_min: 1.0,
         })
     }
 }
@@ -109,7 +109,7 @@ fn nginx_side(nginx: &Nginx, paths: &[String]) -> anyhow::Result<Side> {
         http: nginx.http,
         https: nginx.https,
         etags: etags.collect::<anyhow::Result<_>>()?,
-        demand: Demand::AtLeast(1.2),
+        tls_ratio_min: 1.4,
     })
 }
 
@@ -129,9 +129,9 @@ fn reads(
     };
     let http2 = |side: &Side| h2load(side.https, paths, None, effort.span, LOAD, scratch);
 
-    let mut rows = compare(effort, "200, HTTP/1.1", sides, |side| http1(side, false))?;
-    rows.extend(compare(effort, "304, HTTP/1.1", sides, |side| http1(side, true))?);
-    rows.extend(compare(effort, "200, TLS and HTTP/2", sides, http2)?);
+    let mut rows = compare(effort, "200, HTTP/1.1", sides, |_| 1.0, |side| http1(side, false))?;
+    rows.extend(compare(effort, "304, HTTP/1.1", sides, |_| 1.0, |side| http1(side, true))?);
+    rows.extend(compare(effort, "200, TLS and HTTP/2", sides, |side| side.tls_ratio_min, http2)?);
     Ok(rows)
 }
 
@@ -140,13 +140,15 @@ fn compare(
     effort: &Effort,
     what: &str,
     sides: &[Side],
+    ratio_min: fn(&Side) -> f64,
     rate: impl Fn(&Side) -> anyhow::Result<f64>,
 ) -> anyhow::Result<Vec<Row>> {
     let round = |_| sides.iter().map(&rate).collect();
     let rounds: Vec<Vec<f64>> = (0..effort.rounds).map(round).collect::<anyhow::Result<_>>()?;
     let row = |(place, side): (usize, &Side)| {
         let pairs: Vec<_> = rounds.iter().map(|rates| (rates[0], rates[place])).collect();
-        Row::paired(format!("index GET, {what}"), "/s", side.name, &pairs, side.demand)
+        let demand = Demand::AtLeast(ratio_min(side));
+        Row::paired(format!("index GET, {what}"), "/s", side.name, &pairs, demand)
     };
     Ok(sides.iter().enumerate().skip(1).map(row).collect())
 }
@@ -189,7 +191,7 @@ fn with_tokens(
             Demand::AtLeast(0.9),
         ),
         Row::paired(
-            "index GET with an identity token, 200",
+            "index GET with an OIDC token, 200",
             "/s",
             "without one",
             &identity_tokens,

@@ -27,7 +27,7 @@ impl Kellnr {
             &config,
             format!(
                 "[setup]\nadmin_token = '{TOKEN}'\n[local]\nip = '{}'\nport = {}\n[registry]\ndata_dir = '{}'\n\
-                 [log]\nlevel = 'warn'\n",
+                 [log]\nlevel = 'info'\n",
                 address.ip(),
                 address.port(),
                 scratch.join("kellnr").display()

@@ -27,22 +27,26 @@ mod nginx;
 mod node;
 mod npm;
 mod packages;
+mod private;
 mod process;
 mod recall;
 mod report;
 mod rules;
 mod search;
 mod storage;
+mod table;
 mod transfers;
 mod writes;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::Context;
 use clap::{Parser, ValueEnum};
 
 use cratekeeper_bench::synthetic::company::Size;
-use report::{Report, Row};
+use report::Row;
+use table::Table;
 
 /// What to measure, and for how long.
 #[derive(Debug, Parser)]
@@ -56,15 +60,21 @@ struct Arguments {
     /// In the part `recall`, send only this many of today's downloads through HTTP, and generate the others.
     #[arg(long, value_name = "NUMBER")]
     downloads: Option<usize>,
-    /// In the part `company`, keep S3 down for this long. With 0, only the peak is measured.
+    /// In the part `company`, keep S3 down for this long. With 0, it stays up.
     #[arg(long, value_name = "SECONDS")]
     outage: Option<u64>,
-    /// Write the table into this document, between the lines `<!-- figures -->` and `<!-- end of figures -->`.
-    #[arg(long, value_name = "FILE")]
+    /// Write the results into the performance page and the README of this repository. Other parts keep their rows.
+    #[arg(long, value_name = "DIRECTORY")]
     write: Option<PathBuf>,
+    /// Measure nothing, and write the saved output of earlier runs.
+    #[arg(long, value_name = "FILE", requires = "write", conflicts_with = "parts")]
+    from: Option<PathBuf>,
+    /// Describe the binaries in the results, as in "commit 19da04aa, profile dist".
+    #[arg(long, value_name = "TEXT", default_value = "unknown build")]
+    build: String,
     /// Measure this binary.
-    #[arg(long, value_name = "FILE")]
-    cratekeeper: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present = "from")]
+    cratekeeper: Option<PathBuf>,
     /// Also measure this binary of an older release, in the parts that compare releases.
     #[arg(long, value_name = "FILE")]
     previous: Option<PathBuf>,
@@ -77,7 +87,11 @@ struct Arguments {
 enum Part {
     /// Reading index files of one node.
     Index,
-    /// Small changes and publishes on three nodes.
+    /// Small index files and crates of a registry that requires a token.
+    Private,
+    /// Small changes of 64 clients on three nodes.
+    Changes,
+    /// Publishes on three nodes, and small changes under other conditions.
     Writes,
     /// Tarballs, cargo itself, many connections.
     Transfers,
@@ -89,8 +103,10 @@ enum Part {
     Growth,
     /// Usage and daily runs of retention with a million versions.
     Storage,
-    /// Audits and recalls with 10,000 lists of contents.
+    /// Audits and recalls with 10,000 SBOMs.
     Audit,
+    /// The audit of one image, compared with osv-scanner.
+    Scanner,
     /// Pushes and pulls of container images.
     Images,
     /// Pulls of public images through the mirror.
@@ -113,7 +129,7 @@ enum Part {
     Changing,
     /// Records of downloads and recalls in a company of 3,000 people and 2,000 projects.
     Recall,
-    /// Three nodes with a distant bucket at the peak of such a company, and while S3 is down.
+    /// Three nodes with a distant bucket at the peak of such a company, during background work, and while S3 is down.
     Company,
     /// The requests to S3 that this load causes, compared with the previous release.
     S3Requests,
@@ -146,7 +162,7 @@ pub(crate) struct Effort {
 }
 
 impl Effort {
-    fn new(arguments: &Arguments) -> Effort {
+    fn new(arguments: &Arguments, cratekeeper: PathBuf) -> Effort {
         let is_quick = arguments.quick || arguments.tiny;
         let (rounds, seconds, crates, company) = match (arguments.tiny, is_quick) {
             (true, _) => (1, 1, 25_000, Size::TINY),
@@ -162,7 +178,7 @@ impl Effort {
             rounds,
             span: Duration::from_secs(seconds),
             full_size_crates: crates,
-            cratekeeper: arguments.cratekeeper.clone(),
+            cratekeeper,
             previous: arguments.previous.clone(),
         }
     }
@@ -202,22 +218,41 @@ impl Effort {
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
-    let effort = Effort::new(&arguments);
+    if let (Some(saved), Some(repository)) = (&arguments.from, &arguments.write) {
+        return Table::parse(&std::fs::read_to_string(saved)?).write(repository);
+    }
+
+    let binary = arguments.cratekeeper.clone().context("--cratekeeper is required")?;
+    let effort = Effort::new(&arguments, binary);
     let parts = if arguments.parts.is_empty() {
         Part::value_variants().to_vec()
     } else {
         arguments.parts.clone()
     };
-    let mut report = Report::default();
+    let size = match (effort.is_tiny, effort.is_quick) {
+        (true, _) => " --tiny",
+        (false, true) => " --quick",
+        (false, false) => "",
+    };
+    let conditions = table::conditions(&arguments.build)?;
+
     for part in parts {
-        report.extend(run(part, &effort).await?);
+        let value = part.to_possible_value().context("a part has a name")?;
+        let rows = Box::pin(run(part, &effort)).await?;
+        let table = Table::of_part(format!("{}{size}", value.get_name()), &conditions, &rows);
+        table.print();
+        if let Some(repository) = &arguments.write {
+            table.write(repository)?;
+        }
     }
-    report.finish(arguments.write.as_deref())
+    Ok(())
 }
 
 async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
     match part {
         Part::Index => index::measure(effort).await,
+        Part::Private => private::measure(effort).await,
+        Part::Changes => writes::measure_changes(effort).await,
         Part::Writes => writes::measure(effort).await,
         Part::Transfers => transfers::measure(effort).await,
         Part::Hits => hits::measure(effort).await,
@@ -225,6 +260,7 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
         Part::Growth => growth::measure(effort).await,
         Part::Storage => storage::measure(effort).await,
         Part::Audit => audit::measure(effort).await,
+        Part::Scanner => audit::compare_with_scanner(effort).await,
         Part::Images => images::measure(effort).await,
         Part::Pulls => images::cache::measure(effort).await,
         Part::Packages => packages::measure(effort).await,

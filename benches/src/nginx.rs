@@ -11,6 +11,7 @@ const LOCATIONS: &str = "\
 location /npm/ { gzip_static on; default_type application/json; }
 location /pypi/simple/ { index index.json; default_type application/vnd.pypi.simple.v1+json; }
 location /slow/ { limit_rate 5m; access_log slow.log; }
+location = /readyz { return 200; access_log off; }
 location = /v2/ { return 200; }
 location ~ ^/v2/.*/manifests/ { default_type application/vnd.oci.image.manifest.v1+json; }
 ";
@@ -44,7 +45,7 @@ pub(crate) struct Nginx {
 
 impl Nginx {
     /// Serves the files in `root`, and those of the `bucket` at a [`Garage::web`] under `/stored/`, or through a cache under `/cached/`.
-    /// The access log is off, as on the other side.
+    /// It logs each request, as a node does.
     pub(crate) async fn start(
         scratch: &Path,
         root: &Path,
@@ -63,7 +64,8 @@ impl Nginx {
                 "daemon off;\nmaster_process off;\nuser root;\npid {scratch}/nginx.pid;\nerror_log {scratch}/nginx.error;\n\
                  events {{ worker_connections 4096; }}\n\
                  http {{\n\
-                 access_log off; sendfile on; tcp_nopush on; tcp_nodelay on; etag on;\n\
+                 access_log {scratch}/access.log; open_file_cache max=10000 inactive=1h;\n\
+                 sendfile on; tcp_nopush on; tcp_nodelay on; etag on;\n\
                  keepalive_timeout 75; keepalive_requests 1000000000; default_type text/plain; types {{ }}\n\
                  client_body_temp_path {scratch}/body; proxy_temp_path {scratch}/proxy; fastcgi_temp_path {scratch}/fastcgi;\n\
                  uwsgi_temp_path {scratch}/uwsgi; scgi_temp_path {scratch}/scgi;\n\
@@ -94,7 +96,7 @@ impl Nginx {
     }
 }
 
-/// Returns the lines for `http` and for `server` with which nginx serves a bucket.
+/// Returns the lines for `http` and for `server` with which nginx serves a bucket. A file that is deleted from `files` is gone immediately.
 fn before_bucket(scratch: &Path, web: SocketAddr) -> (String, String) {
     let (cache, host) = (scratch.join("nginx-cache"), Garage::host());
     let upstream = format!(
@@ -107,7 +109,8 @@ fn before_bucket(scratch: &Path, web: SocketAddr) -> (String, String) {
          proxy_set_header Authorization \"\";\n\
          location /stored/ {{ proxy_pass http://stored/; proxy_max_temp_file_size 0; }}\n\
          location /cached/ {{ proxy_pass http://stored/; proxy_cache bucket; proxy_cache_valid 200 1d; proxy_cache_lock on;\n\
-         proxy_ignore_headers Cache-Control Expires Vary; open_file_cache max=10000 inactive=1h; }}\n"
+         proxy_ignore_headers Cache-Control Expires Vary; }}\n\
+         location /files/ {{ open_file_cache off; }}\n"
     );
     (upstream, locations)
 }

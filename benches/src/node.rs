@@ -14,6 +14,9 @@ use super::nginx::Certificate;
 use super::process::{Process, free_address};
 use cratekeeper_bench::synthetic::{CLUSTER, token};
 
+/// The chart's default, which logs each request.
+pub(crate) const LOG_LEVEL: &str = "info";
+pub(crate) const LOG_FORMAT: &str = "json";
 /// Time limit for a node to get ready. It is enough to rebuild the state from a full-size history.
 const READY_WITHIN: Duration = Duration::from_secs(1800);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -121,6 +124,11 @@ impl Nodes {
         command
     }
 
+    /// Returns each node's address for requests, and that for probes.
+    pub(crate) fn addresses(&self) -> Vec<(SocketAddr, SocketAddr)> {
+        self.nodes.iter().map(|node| (node.http, node.ops)).collect()
+    }
+
     /// Connects a client. Clients are distributed over the nodes.
     pub(crate) async fn client(&self, number: usize) -> anyhow::Result<Connection> {
         let node = &self.nodes[number % self.nodes.len()];
@@ -153,7 +161,7 @@ impl Node {
              [cluster]\nid = '{CLUSTER}'\nstart = '{start}'\nadmin_token_file = '{scratch}/token'\n\
              [tarballs]\nkind = 'disk'\ndirectory = '{scratch}/tarballs'\n\
              [registry]\nread_access = '{access}'\n\
-             [log]\nlevel = 'warn'\n\
+             [log]\nlevel = '{LOG_LEVEL}'\nformat = '{LOG_FORMAT}'\n\
              [packages]\nformats = {formats:?}\n",
             formats = setup.formats,
             data = data.display(),

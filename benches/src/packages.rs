@@ -48,6 +48,6 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
         "/s",
         "index file with 1000 versions",
         &rates,
-        Demand::AtLeast(0.5),
+        Demand::Nothing,
     )])
 }

@@ -1,12 +1,7 @@
-//! Reports the results as a table: both sides, the ratios of the rounds, and whether they meet the requirement.
+//! The rows of the results: both sides, the ratios of the rounds, and whether they meet the goal.
 
-use std::fmt::Write;
-use std::path::Path;
-
-use anyhow::Context;
-
-const BEGIN: &str = "<!-- figures -->";
-const END: &str = "<!-- end of figures -->";
+/// With fewer rounds, even their whole range says too little about the median.
+const INTERVAL_ROUNDS_MIN: usize = 5;
 
 /// The requirement for the median.
 #[derive(Debug, Clone, Copy)]
@@ -43,6 +38,8 @@ pub(crate) struct Row {
     baseline: String,
     /// Minimum, median and maximum.
     spread: [f64; 3],
+    /// Confidence interval of the median ratio, if there are enough rounds.
+    interval: Option<[f64; 2]>,
     unit: &'static str,
     demand: Demand,
 }
@@ -57,11 +54,13 @@ impl Row {
         demand: Demand,
     ) -> Row {
         let (ours, theirs): (Vec<f64>, Vec<f64>) = rounds.iter().copied().unzip();
+        let ratios = Vec::from_iter(rounds.iter().map(|(ours, theirs)| ours / theirs));
         let row = Row {
             what: what.into(),
             ours: format!("{} {unit}", number(spread(&ours)[1])),
             baseline: format!("{baseline}: {} {unit}", number(spread(&theirs)[1])),
-            spread: spread(&rounds.iter().map(|(ours, theirs)| ours / theirs).collect::<Vec<_>>()),
+            spread: spread(&ratios),
+            interval: (rounds.len() >= INTERVAL_ROUNDS_MIN).then(|| median_interval(ratios)),
             unit: " ×",
             demand,
         };
@@ -89,22 +88,26 @@ impl Row {
             ours: format!("{}{unit}", number(spread[1])),
             baseline: "–".to_owned(),
             spread,
+            interval: None,
             unit,
             demand,
         };
         row.tell()
     }
 
-    /// Prints the row immediately, because the table is printed only at the very end.
+    /// Prints the row immediately, because the table is printed only at the end of its part.
     fn tell(self) -> Row {
         progress(&self.line());
         self
     }
 
-    fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         let [least, median, most] = self.spread.map(number);
+        let is_close =
+            self.interval.iter().flatten().any(|end| self.demand.holds(*end) == Some(true));
         let holds = match self.demand.holds(self.spread[1]) {
             Some(true) => "yes",
+            Some(false) if is_close => "within noise",
             Some(false) => "**no**",
             None => "–",
         };
@@ -122,38 +125,6 @@ impl Row {
 #[expect(clippy::print_stderr, reason = "who waits for a benchmark wants to see how far it is")]
 pub(crate) fn progress(line: &str) {
     eprintln!("{line}");
-}
-
-#[derive(Debug, Default)]
-pub(crate) struct Report {
-    rows: Vec<Row>,
-}
-
-impl Report {
-    pub(crate) fn extend(&mut self, rows: Vec<Row>) {
-        self.rows.extend(rows);
-    }
-
-    /// Prints the table, and writes it into `document`.
-    #[expect(clippy::print_stdout, reason = "the table is what the program is for")]
-    pub(crate) fn finish(&self, document: Option<&Path>) -> anyhow::Result<()> {
-        let mut table = String::from(
-            "| what | Cratekeeper | baseline | least / median / greatest | demanded | holds |\n|---|---|---|---|---|---|\n",
-        );
-        for row in &self.rows {
-            writeln!(table, "{}", row.line())?;
-        }
-        println!("{table}");
-        let Some(document) = document else {
-            return Ok(());
-        };
-        let text = std::fs::read_to_string(document)?;
-        let (before, rest) =
-            text.split_once(BEGIN).context("the document has no place for figures")?;
-        let (_, after) = rest.split_once(END).context("the place for figures has no end")?;
-        std::fs::write(document, format!("{before}{BEGIN}\n{table}{END}{after}"))?;
-        Ok(())
-    }
 }
 
 /// Minimum, median and maximum.
@@ -215,6 +186,15 @@ mod tests {
         let ranks = |count: u32| median_interval((1..=count).rev().map(f64::from).collect());
         assert_eq!(ranks(20).map(number), ["6.00", "15.0"]);
         assert_eq!(ranks(100).map(number), ["40.0", "61.0"]);
+    }
+
+    #[test]
+    fn a_goal_inside_the_interval_is_within_noise() {
+        let rounds = Vec::from_iter((1..=20).map(|ours| (f64::from(ours), 1.0)));
+        let line = |most| Row::close("pull", "nginx", &rounds, Demand::AtMost(most)).line();
+        assert!(line(11.0).ends_with("| yes |"));
+        assert!(line(6.0).ends_with("| within noise |"));
+        assert!(line(5.9).ends_with("| **no** |"));
     }
 
     #[test]

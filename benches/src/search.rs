@@ -47,7 +47,7 @@ async fn row(effort: &Effort, crates: usize, size: &str, ms_max: f64) -> anyhow:
         p99.push(took[SEARCHES * 99 / 100]);
     }
     let demand = Demand::AtMost(ms_max);
-    Ok(Row::alone(format!("{size}: search p99"), " ms", &p99, demand))
+    Ok(Row::alone(format!("{size}: search, p99 latency"), " ms", &p99, demand))
 }
 
 /// Draws a query: a crate's name, the beginning of a name, a name with a typo, a word that appears in many descriptions or in none, or several

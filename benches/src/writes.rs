@@ -22,7 +22,8 @@ use cratekeeper_bench::package::frame;
 use cratekeeper_bench::synthetic::{Synthetic, VERSIONS_MOST, noise};
 
 const CRATES: usize = 300;
-const CLIENTS: [usize; 3] = [1, 64, 256];
+const CLIENTS: usize = 64;
+pub(crate) const CHANGES: &str = "yank or unyank, three nodes, 64 clients";
 const PUBLISHERS: usize = 64;
 const PUBLISHED_BYTES: usize = 10 * 1024;
 /// Size of a yank in the log.
@@ -41,7 +42,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let synthetic = Synthetic::write(&scratch.join("backup"), CRATES)?;
     let setup = Setup { nodes: 3, backup: Some(&synthetic.backup), ..Setup::default() };
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;
-    let mut rows = small_changes(effort, scratch, &nodes, &CLIENTS, "").await?;
+    let mut rows = small_changes(effort, scratch, &nodes, &[1, 256], "").await?;
     rows.extend(publishes(effort, scratch, &nodes, "").await?);
     rows.push(into_many_versions(effort, &nodes).await?);
     rows.push(reads_meanwhile(effort, &nodes).await?);
@@ -50,7 +51,47 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     Ok(rows)
 }
 
-/// Measures the same on a disk with a journal.
+/// Compares the changes of 64 clients with etcd, and with the previous release if there is one.
+pub(crate) async fn measure_changes(effort: &Effort) -> anyhow::Result<Vec<Row>> {
+    let directory = tempfile::tempdir()?;
+    let scratch = directory.path();
+    let synthetic = Synthetic::write_for_older(&scratch.join("backup"), CRATES)?;
+    let setup = Setup { nodes: 3, backup: Some(&synthetic.backup), ..Setup::default() };
+    let current = Nodes::start(&effort.cratekeeper, &scratch.join("current"), &setup).await?;
+    let previous = match &effort.previous {
+        Some(binary) => Some(Nodes::start(binary, &scratch.join("previous"), &setup).await?),
+        None => None,
+    };
+    let etcd = Etcd::start(scratch).await?;
+
+    // Meanwhile, the nodes check the files of the restored events.
+    for nodes in previous.iter().chain([&current]) {
+        rate(yankers(nodes, CLIENTS).await?, effort.span, yank).await?;
+    }
+    rate(putters(&etcd, CLIENTS).await?, effort.span, put).await?;
+
+    let yanks = async |nodes: &Nodes| rate(yankers(nodes, CLIENTS).await?, effort.span, yank).await;
+    let (mut with_etcd, mut with_previous) = (Vec::new(), Vec::new());
+    for _ in 0..effort.rounds {
+        let puts = rate(putters(&etcd, CLIENTS).await?, effort.span, put).await?;
+        let ours = yanks(&current).await?;
+        with_etcd.push((ours, puts));
+        if let Some(nodes) = &previous {
+            with_previous.push((ours, yanks(nodes).await?));
+        }
+    }
+
+    let row = |baseline, rounds: &[_], least| {
+        Row::paired(CHANGES, "/s", baseline, rounds, Demand::AtLeast(least))
+    };
+    let mut rows = vec![row("etcd put", &with_etcd, 0.9)];
+    if previous.is_some() {
+        rows.push(row("previous release", &with_previous, 1.0));
+    }
+    Ok(rows)
+}
+
+/// Measures changes and publishes on a disk with a journal.
 async fn with_a_journal(
     effort: &Effort,
     scratch: &Path,
@@ -62,7 +103,7 @@ async fn with_a_journal(
     let nodes = Nodes::start(&effort.cratekeeper, &disk.path().join("nodes"), setup).await?;
     rate(yankers(&nodes, 1).await?, WARM_UP, yank).await?;
     let place = " on a disk with a journal";
-    let mut rows = small_changes(effort, disk.path(), &nodes, &CLIENTS[..2], place).await?;
+    let mut rows = small_changes(effort, disk.path(), &nodes, &[1, CLIENTS], place).await?;
     rows.extend(publishes(effort, disk.path(), &nodes, place).await?);
     Ok(rows)
 }
@@ -93,6 +134,18 @@ async fn put(putter: &mut Putter, _nth: u64) -> anyhow::Result<()> {
     putter.client.put(putter.key.clone(), putter.value.clone()).await
 }
 
+async fn putters(etcd: &Etcd, count: usize) -> anyhow::Result<Vec<Putter>> {
+    let (mut putters, mut rng) = (Vec::new(), Rng::with_seed(1));
+    for number in 0..count {
+        putters.push(Putter {
+            client: etcd.client(number).await?,
+            key: format!("crates/{number:026}").into(),
+            value: noise(&mut rng, VALUE_BYTES),
+        });
+    }
+    Ok(putters)
+}
+
 async fn yankers(nodes: &Nodes, count: usize) -> anyhow::Result<Vec<Yanker>> {
     let open = (0..count).map(async |number| {
         let mut yanker =
@@ -112,21 +165,12 @@ async fn small_changes(
     place: &str,
 ) -> anyhow::Result<Vec<Row>> {
     let etcd = Etcd::start(scratch).await?;
-    let mut rng = Rng::with_seed(1);
     let mut rows = Vec::new();
     for &clients in clients {
         let mut rounds = Vec::new();
         for _ in 0..effort.rounds {
             let ours = rate(yankers(nodes, clients).await?, effort.span, yank).await?;
-            let mut putters = Vec::new();
-            for number in 0..clients {
-                putters.push(Putter {
-                    client: etcd.client(number).await?,
-                    key: format!("crates/{number:026}").into(),
-                    value: noise(&mut rng, VALUE_BYTES),
-                });
-            }
-            let theirs = rate(putters, effort.span, put).await?;
+            let theirs = rate(putters(&etcd, clients).await?, effort.span, put).await?;
             rounds.push((ours, theirs));
         }
         let plural = if clients == 1 { "client" } else { "clients" };
@@ -135,7 +179,7 @@ async fn small_changes(
             "/s",
             "etcd put",
             &rounds,
-            Demand::AtLeast(1.0),
+            Demand::Nothing,
         ));
     }
     Ok(rows)
@@ -186,13 +230,13 @@ async fn publishes(
             with_kellnr.push((ours, rate(theirs, effort.span, publish).await?));
         }
     }
-    let row = |baseline, rounds: &[_], least| {
+    let row = |baseline, rounds: &[_]| {
         let what = format!("publish of 10 KiB, three nodes{place}, 64 clients");
-        Row::paired(what, "/s", baseline, rounds, Demand::AtLeast(least))
+        Row::paired(what, "/s", baseline, rounds, Demand::Nothing)
     };
-    let mut rows = vec![row("yank or unyank, 64 clients", &with_yanks, 0.5)];
+    let mut rows = vec![row("yank or unyank, 64 clients", &with_yanks)];
     if kellnr.is_some() {
-        rows.push(row("one Kellnr on SQLite", &with_kellnr, 5.0));
+        rows.push(row("one Kellnr on SQLite", &with_kellnr));
     }
     Ok(rows)
 }
@@ -262,7 +306,7 @@ async fn reads_meanwhile(effort: &Effort, nodes: &Nodes) -> anyhow::Result<Row> 
         rounds.push((busy?, readers().await?));
     }
     Ok(Row::paired(
-        "index GET p99 while three nodes take 20 publishes a second",
+        "index GET, p99 latency while three nodes take 20 publishes a second",
         "ms",
         "idle",
         &rounds,

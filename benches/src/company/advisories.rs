@@ -9,12 +9,13 @@ use serde_json::json;
 
 /// One in this many packages has an advisory.
 const PACKAGES_PER_ADVISORY: usize = 10;
-const OSV_NAMES: [(Ecosystem, &str); 5] = [
+const OSV_NAMES: [(Ecosystem, &str); 6] = [
     (Ecosystem::Npm, "npm"),
     (Ecosystem::Pypi, "PyPI"),
     (Ecosystem::Maven, "Maven"),
     (Ecosystem::Go, "Go"),
     (Ecosystem::Gem, "RubyGems"),
+    (Ecosystem::Crate, "crates.io"),
 ];
 
 /// Writes a directory for `policy.osv`.

@@ -74,6 +74,7 @@ async fn speak_http(
 
 pub(super) struct Outcome {
     pub(super) kind: Kind,
+    pub(super) path: String,
     /// From the planned time to the last byte.
     pub(super) latency: Duration,
     pub(super) failure: Option<String>,
@@ -104,6 +105,7 @@ impl Agent {
                     .as_ref()
                     .err()
                     .map(|error| format!("{} {path}: {error:#}", request.method)),
+                path,
             });
 
             let Ok(next) = result else { break };

@@ -55,7 +55,7 @@ pub(super) struct Past {
 /// Its fields end in this order.
 pub(super) struct Site {
     _balancer: Haproxy,
-    nodes: Nodes,
+    pub(super) nodes: Nodes,
     pub(super) relay: Relay,
     pub(super) upstream: Upstream,
     _garage: Garage,
@@ -66,7 +66,12 @@ pub(super) struct Site {
 }
 
 impl Site {
-    pub(super) async fn start(binary: &Path, past: &Past) -> anyhow::Result<Site> {
+    /// Older releases accept no memory limit.
+    pub(super) async fn start(
+        binary: &Path,
+        past: &Past,
+        memory_mib: Option<u32>,
+    ) -> anyhow::Result<Site> {
         let directory = tempfile::tempdir()?;
         let scratch = directory.path();
         let (backup, advisories) = (scratch.join("backup"), scratch.join("osv"));
@@ -83,6 +88,10 @@ impl Site {
             "policy.osv = '{}'",
             advisories.display()
         ))?);
+        if let Some(mib) = memory_mib {
+            let limit = format!("node.memory_bytes = {}", u64::from(mib) << 20);
+            settings.extend(toml::from_str::<toml::Table>(&limit)?);
+        }
         let setup = Setup {
             nodes: NODES,
             backup: Some(&backup),
@@ -112,7 +121,7 @@ impl Site {
 
         let certificate = Certificate::write(scratch)?;
         let site = Site {
-            _balancer: Haproxy::start(scratch, address, &certificate, &nodes).await?,
+            _balancer: Haproxy::start(scratch, address, &certificate, &nodes.addresses()).await?,
             nodes,
             relay,
             upstream,

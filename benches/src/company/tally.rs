@@ -7,7 +7,7 @@ use super::progress::progress;
 use super::request::Kind;
 use crate::report::{Demand, Row};
 
-/// Number of failures that are printed for each kind of request.
+/// Number of failures that are printed for each kind of request, and of slow pages.
 const SHOWN_MAX: usize = 3;
 
 /// The fastest comes first.
@@ -47,12 +47,25 @@ impl Tally {
             let (count, failures, median) =
                 (self.count(is_it), self.failures(is_it), self.percentile_ms(50, is_it));
             let text = format!(
-                "{what}: p99 of {} ({count} requests, {failures} failed, median {median:.1} ms)",
+                "{what}: p99 latency of {} ({count} requests, {failures} failed, median {median:.1} ms)",
                 kind.text()
             );
             Row::alone(text, " ms", &[self.percentile_ms(99, is_it)], Demand::Nothing)
         };
         self.kinds().into_iter().map(row).collect()
+    }
+
+    /// Also prints the next slowest ones. Searches are pages, too.
+    pub(super) fn slowest_page(&self, what: &str) -> Row {
+        let is_page = |kind| matches!(kind, Kind::Page | Kind::Search);
+        let pages = Vec::from_iter(self.of(is_page));
+        for page in pages.iter().rev().take(SHOWN_MAX) {
+            progress(&format!("{} took {:.0?}", page.path, page.latency));
+        }
+
+        let path = pages.last().map_or("", |page| page.path.as_str());
+        let text = format!("{what}: slowest of {} pages, `{path}`", pages.len());
+        Row::alone(text, " ms", &[self.percentile_ms(100, is_page)], Demand::AtMost(500.0))
     }
 
     fn kinds(&self) -> BTreeSet<Kind> {

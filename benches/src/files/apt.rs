@@ -58,7 +58,7 @@ pub(super) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
 
     let what =
         format!("`apt-get install --download-only` of {} packages", ours.count_downloaded()?);
-    let server = "processor time of the server for one of them";
+    let server = "CPU time of the server for one of them";
     let work = [(each_ms(0), each_ms(1))];
     Ok(vec![
         Row::close(&what, BASELINE, &rounds, Demand::AtMost(1.0)),

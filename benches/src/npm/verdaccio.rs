@@ -19,7 +19,7 @@ impl Verdaccio {
             format!(
                 "storage: ./verdaccio\nlisten: {address}\nuplinks: {{ public: {{ url: '{upstream}' }} }}\n\
                  packages: {{ '@*/*': {{ access: $all, proxy: public }}, '**': {{ access: $all, proxy: public }} }}\n\
-                 log: {{ type: stdout, level: warn }}\n"
+                 log: {{ type: stdout, level: http }}\n"
             ),
         )?;
         let program = tools()?.join("clients/bin/verdaccio");

@@ -70,7 +70,7 @@ impl Day {
         let rate = self.download_everything(node, issuer).await?;
         let more = (node.process()?.memory()?.1 - before) / MIB;
 
-        let requests = format!("share of a core for {RATE} downloads a second");
+        let requests = format!("CPU use of {RATE} downloads a second");
         let difference = [recording - baseline];
         let count: usize = self.0.iter().map(Vec::len).sum();
         let day = format!("{count} downloads of {} clients through HTTP", self.clients());
