@@ -163,11 +163,10 @@ pub(crate) fn reader_now(app: &App, headers: &HeaderMap) -> Option<Arc<Account>>
     if grant.reads_only().is_some() {
         return None;
     }
-    count_check("accepted");
     Some(presented.account)
 }
 
-pub(super) fn count_check(outcome: &'static str) {
+pub(crate) fn count_check(outcome: &'static str) {
     static CHECKS: Handles<&str, Counter> = Handles::empty();
     let create = || metrics::counter!("cratekeeper_token_checks_total", "outcome" => outcome);
     CHECKS.get(outcome, create).increment(1);

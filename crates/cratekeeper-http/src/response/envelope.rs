@@ -28,6 +28,7 @@ use crate::limits::CLIENT_REQUEST_ID_CHARS_MAX;
 use crate::request::browser::is_browser;
 use crate::request::caller::LoginForLog;
 use crate::request::client_address::ClientAddress;
+use crate::request::credential::count_check;
 use crate::request::trace;
 use crate::request::unread::UnreadBody;
 use crate::response::caching::forbid_transformation;
@@ -127,6 +128,11 @@ pub(crate) fn fast_path<B>(
     login: LoginForLog,
     mut response: Response<Full<Bytes>>,
 ) -> Response<Full<Bytes>> {
+    // Counted only now, because the router counts the requests that the fast path leaves to it.
+    if login.get().is_some() {
+        count_check("accepted");
+    }
+
     let headers = request.headers();
     let client = ClientAddress::resolve(peer, headers, &app.settings.trusted_proxies);
     let mut active = ActiveRequest::new(

@@ -171,7 +171,9 @@ pub fn index_file_at_once(
     lower_name: &str,
     known_position: Option<u64>,
 ) -> Option<Arc<IndexFile>> {
-    let file = app.cluster.index_file_at_once(lower_name, known_position)?;
+    // As in `index_file`, the time must not reveal a hidden crate, and the crate may become hidden during the read.
+    let wanted = if has_reading_limit(app, lower_name) { "" } else { lower_name };
+    let file = app.cluster.index_file_at_once(wanted, known_position)?;
     (!has_reading_limit(app, lower_name)).then_some(file)
 }
 
