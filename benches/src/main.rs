@@ -41,11 +41,11 @@ mod writes;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use clap::{Parser, ValueEnum};
 
 use cratekeeper_bench::synthetic::company::Size;
-use report::Row;
+use report::{Row, progress};
 use table::Table;
 
 /// What to measure, and for how long.
@@ -236,15 +236,21 @@ async fn main() -> anyhow::Result<()> {
     };
     let conditions = table::conditions(&arguments.build)?;
 
+    let mut failed = Vec::new();
     for part in parts {
         let value = part.to_possible_value().context("a part has a name")?;
-        let rows = Box::pin(run(part, &effort)).await?;
-        let table = Table::of_part(format!("{}{size}", value.get_name()), &conditions, &rows);
-        table.print();
-        if let Some(repository) = &arguments.write {
-            table.write(repository)?;
+        let name = format!("{}{size}", value.get_name());
+        let result = Box::pin(run(part, &effort)).await.and_then(|rows| {
+            let table = Table::of_part(name.clone(), &conditions, &rows);
+            table.print();
+            arguments.write.as_deref().map_or(Ok(()), |repository| table.write(repository))
+        });
+        if let Err(error) = result {
+            progress(&format!("`{name}` has failed: {error:#}"));
+            failed.push(name);
         }
     }
+    ensure!(failed.is_empty(), "these parts have failed: {}", failed.join(", "));
     Ok(())
 }
 

@@ -239,7 +239,8 @@ impl Node {
     /// Waits until the node is ready. Returns how long that took.
     pub(crate) async fn ready(&self) -> anyhow::Result<Duration> {
         let began = Instant::now();
-        while began.elapsed() < READY_WITHIN {
+        // A process that has ended has no memory.
+        while began.elapsed() < READY_WITHIN && self.process()?.memory().is_ok() {
             if let Ok(mut ops) = Connection::open(self.ops, "").await
                 && ops.get("/readyz").await.is_ok()
             {
