@@ -27,8 +27,8 @@ const CONCURRENT_REQUESTS_MAX: usize = 16;
 const REQUESTED_MAX: usize = 32;
 /// Maximum number of events per check.
 const EVENTS_PER_CHECK_MAX: usize = 500;
-/// Begins what messages show as the file name of a list.
-pub(crate) const SBOM_FILE: &str = "SBOM";
+/// Begins what messages show as the file name of an SBOM.
+pub(crate) const SBOM_FILE: &str = "SBOM from the";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum CheckTarballs {
@@ -309,7 +309,7 @@ fn needed_docs(name: &CanonicalName, version: &Version, docs: &StoredDocs) -> Ve
 fn needed_sbom(id: &PackageId, release: &str, origin: SbomOrigin, list: &SbomObject) -> Need {
     let place = Place::of(list.checksum, Some(list.object));
     let mut needed = NeededTarball::new(id, release, place, list.bytes);
-    needed.file = Some(format!("{SBOM_FILE} from the {}", origin.as_str()));
+    needed.file = Some(format!("{SBOM_FILE} {}", origin.as_str()));
 
     let release = || release.to_owned();
     (vec![Part::Sboms(release()), Part::Sbom(release(), origin)], needed)
