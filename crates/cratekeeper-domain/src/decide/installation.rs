@@ -35,7 +35,7 @@ pub(super) fn decide(
                 Ok(Vec::new())
             }
             Some(installation) => conflict(format!(
-                "the cluster `{}` already exists here; start with an empty data directory to found another one",
+                "the cluster `{}` already exists here; start with an empty data directory to bootstrap another one",
                 installation.cluster,
             )),
         },
@@ -219,7 +219,7 @@ mod tests {
         account:root TokenIssued `founding` [publish-new publish-update yank change-owners read admin] []
         "#);
         assert_snapshot!(registry.ask_itself(found("one")), @"nothing to do");
-        assert_snapshot!(registry.ask_itself(found("two")), @"Conflict: the cluster `one` already exists here; start with an empty data directory to found another one");
+        assert_snapshot!(registry.ask_itself(found("two")), @"Conflict: the cluster `one` already exists here; start with an empty data directory to bootstrap another one");
     }
 
     #[test]
