@@ -1,4 +1,4 @@
-//! Keeps long work on one thread. Otherwise, its steps would wander over hundreds of threads, which all keep memory, and would displace downloads.
+//! Runs long work that both blocks and awaits on a separate thread, so that it does not delay downloads.
 
 use futures::future::BoxFuture;
 use tokio::runtime::{Handle, RuntimeFlavor};

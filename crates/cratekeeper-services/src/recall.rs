@@ -150,7 +150,7 @@ async fn examine(
     let evidence = Evidence::read(app, &searched, lists, &nodes, malware_since).await?;
     let mut listing = Listing::new(Arc::clone(app), asker, searched, evidence);
 
-    // One task builds and frees the table of releases, so it ends with this step. The allocator can still keep that memory for each blocking thread.
+    // One task builds and frees the table of releases, so it ends with this step.
     app.compute(move |app| {
         let (releases, cut_ms) = releases_since(app, listing.since_ms(), &listing.evidence.lists)?;
         more_warnings.extend(cut_ms.map(Warning::TooManyReleases));
