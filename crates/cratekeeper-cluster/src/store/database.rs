@@ -97,7 +97,12 @@ impl Database {
         Database::open_with(path, |family| {
             let mut options = family_options(family);
             options.set_write_buffer_size(2 * write_buffer(family));
-            options.set_disable_auto_compactions(true);
+            // Most events read from `Meta`. Without compactions, each read would search all of its tables.
+            if family == Family::Meta {
+                options.set_level_zero_file_num_compaction_trigger(8);
+            } else {
+                options.set_disable_auto_compactions(true);
+            }
             options.set_level_zero_slowdown_writes_trigger(i32::MAX);
             options.set_level_zero_stop_writes_trigger(i32::MAX);
             options
@@ -385,9 +390,8 @@ fn database_options() -> rocksdb::Options {
 
 fn write_buffer(family: Family) -> usize {
     match family {
-        Family::Events | Family::Lines => 16 << 20,
-        Family::Meta
-        | Family::Chain
+        Family::Events | Family::Lines | Family::Meta => 16 << 20,
+        Family::Chain
         | Family::Streams
         | Family::Heads
         | Family::Crates
@@ -404,6 +408,9 @@ fn family_options(family: Family) -> rocksdb::Options {
     options.set_block_based_table_factory(&table);
     options.set_compression_type(rocksdb::DBCompressionType::Lz4);
     options.set_write_buffer_size(write_buffer(family));
+    // Most rows that are read are not in the memtable, and a filter saves the search.
+    options.set_memtable_whole_key_filtering(true);
+    options.set_memtable_prefix_bloom_ratio(0.02);
     // In a simulation, the set of files must not depend on the speed of a thread.
     options.set_disable_auto_compactions(cfg!(feature = "simulation"));
     options
