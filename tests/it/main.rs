@@ -58,6 +58,7 @@ mod load_balancers;
 mod local_registry;
 mod login;
 mod membership;
+mod memory;
 mod messages;
 mod mirror;
 mod mirror_status;

@@ -18,7 +18,7 @@ pub(super) const DAYS: usize = 90;
 /// If a node has not shared its numbers for this time, pulls may be missing.
 pub(super) const CURRENT_FOR: Duration = Duration::from_secs(5 * 60);
 /// Maximum size of all records in memory. The oldest ones count as lost if there is no space for them.
-pub(super) const KNOWN_BYTES_MAX: usize = 256 * 1024 * 1024;
+pub(super) const KNOWN_BYTES_MAX: usize = cratekeeper_base::memory::DOWNLOAD_COUNTS_BYTES_MAX;
 
 /// The nodes of the cluster, by ID.
 #[derive(Debug, Clone, Default)]

@@ -62,21 +62,9 @@ pub(crate) const PACKAGE_UPLOAD_TIME_MAX: Duration = IMAGE_UPLOAD_TIME_MAX;
 pub(crate) const REPAIR_WAIT_MAX: Duration = Duration::from_secs(30);
 /// Maximum size of the list of versions that Maven and Gradle send after a deployment. 20,000 versions with long names need this much.
 pub(crate) const VERSION_LIST_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// Maximum size of all documents about packages that stay in memory.
-pub(crate) const DOCUMENTS_KEPT_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Maximum memory for the names and checksums of own files that clients have requested. That is enough for 10,000.
-pub(crate) const FOUND_FILES_BYTES_MAX: usize = 8 << 20;
-/// The same for the lists about public packages, which are compressed.
-pub(crate) const PUBLIC_LISTS_KEPT_BYTES_MAX: usize = 48 * 1024 * 1024;
-/// The same for the descriptions of public Go versions. That is enough for about 10,000.
-pub(crate) const GO_INFOS_KEPT_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// The same for the lists of all gems. With 200,000 public ones, this is enough for four groups of clients that see different gems of ours.
-pub(crate) const GEM_LISTS_KEPT_BYTES_MAX: usize = 40 * 1024 * 1024;
-/// Maximum number of such documents that are rendered at the same time. The largest need some hundred MiB.
+/// Maximum number of documents about packages that are rendered at the same time. The largest need some hundred MiB.
 pub(crate) const DOCUMENTS_RENDERED_MAX: usize = 2;
-/// Maximum size of all archives with documentation that stay in memory.
-pub const DOCS_KEPT_BYTES_MAX: usize = 128 * 1024 * 1024;
-/// Maximum number of such archives that are read from the store, and of uploads that are packed, at the same time. Each needs up to 128 MiB.
+/// Maximum number of archives with documentation that are read from the store, and of uploads that are packed, at the same time. Each needs up to 128 MiB.
 pub const DOCS_READ_MAX: usize = 2;
 pub const DOCS_PACKED_MAX: usize = 2;
 /// Maximum number of uploaded SBOMs that are in memory to be parsed.
@@ -153,8 +141,6 @@ pub(crate) const TRUST_CRATES_MAX: usize = 200;
 /// Maximum number of rows in a table on a page. The widest rows have 450 bytes, and a page should stay below 30 KB.
 pub const PAGE_ROWS_MAX: usize = 50;
 
-/// Maximum size of all readmes that stay in memory, as HTML.
-pub const READMES_KEPT_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Maximum number of versions for which one page gets the first line of their news, and how long it waits for them.
 pub const HEADLINES_MAX: usize = 10;
 pub const HEADLINE_WAIT_MAX: Duration = Duration::from_millis(40);
@@ -192,8 +178,6 @@ pub const HISTORY_READ_MAX: u64 = 10_000;
 
 /// Number of changes in a feed. Feed readers look more often than this many versions are published.
 pub const FEED_CHANGES_MAX: usize = 50;
-/// Maximum size of all feeds that stay in memory. Each has some 20 KB.
-pub const FEEDS_KEPT_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 /// Maximum number of events for which a list shows how many a webhook still has to send, and of those that are read to count them.
 pub(crate) const WAITING_EVENTS_COUNTED_MAX: usize = 1_000;

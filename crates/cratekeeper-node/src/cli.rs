@@ -98,6 +98,7 @@ async fn serve(arguments: ServeArguments) -> anyhow::Result<()> {
     let (config, settings) = configuration::read(arguments.configuration.clone())?;
     let observed = observe::install(&config, &settings)?;
     tracing::info!(version = VERSION.as_str(), configuration = one_line(&config)?, "starting");
+    settings.apply_memory_budget();
     let ignored = ignored_settings(environment());
     let about_path = path_warning(&settings.http.public_url);
     for warning in ignored.into_iter().chain(relative_store(&config)).chain(about_path) {
@@ -158,6 +159,19 @@ mod tests {
         }
         let help = program.render_help().to_string();
         assert!(!help.contains("no node"), "{help}");
+    }
+
+    #[test]
+    fn the_main_commands_end_their_help_with_valid_examples() {
+        let mut with_examples = 0;
+        for listed in command().get_subcommands() {
+            let Some(examples) = listed.get_after_help() else { continue };
+            for example in examples.to_string().replace('\'', "").lines().skip(1) {
+                command().try_get_matches_from(example.split_whitespace()).expect(example);
+            }
+            with_examples += 1;
+        }
+        assert!(with_examples >= 31, "{with_examples} commands");
     }
 
     #[test]

@@ -8,14 +8,14 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{
     Checksum, CrateName, ImageContents, ImageManifest, ImageName, PackageId, PackageVersion,
 };
 use cratekeeper_formats::about::About;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::images::content::cache_key;
-use cratekeeper_http::limits::{README_WAIT_MAX, READMES_KEPT_BYTES_MAX, READMES_WAITING_MAX};
+use cratekeeper_http::limits::{README_WAIT_MAX, READMES_WAITING_MAX};
 use cratekeeper_pages::{News, Readme, VersionUrl};
 use cratekeeper_services::app::App;
 use parking_lot::Mutex;
@@ -70,11 +70,7 @@ struct State {
 
 impl Default for State {
     fn default() -> State {
-        State {
-            cache: SizedCache::new(READMES_KEPT_BYTES_MAX),
-            reading: HashMap::new(),
-            failed_at: None,
-        }
+        State { cache: SizedCache::new(memory::READMES), reading: HashMap::new(), failed_at: None }
     }
 }
 

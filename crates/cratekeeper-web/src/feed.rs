@@ -6,12 +6,12 @@ use std::sync::Arc;
 use axum::extract::{FromRequestParts, Request, State};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{
     Account, Checksum, Login, Owner, PackageId, RecordedEvent, Role, Visibility,
 };
 use cratekeeper_http::error::{ApiError, asks_for_token, not_modified};
-use cratekeeper_http::limits::{FEED_CHANGES_MAX, FEEDS_KEPT_BYTES_MAX};
+use cratekeeper_http::limits::FEED_CHANGES_MAX;
 use cratekeeper_http::request::caller::{Caller, visibility_for};
 use cratekeeper_http::request::extractors::KnownReader;
 use cratekeeper_http::request::lookup::no_package;
@@ -39,7 +39,7 @@ pub(crate) struct Feeds(Arc<SizedCache<(Audience, FeedSubject), Rendered>>);
 
 impl Default for Feeds {
     fn default() -> Feeds {
-        Feeds(Arc::new(SizedCache::new(FEEDS_KEPT_BYTES_MAX)))
+        Feeds(Arc::new(SizedCache::new(memory::FEEDS)))
     }
 }
 

@@ -2,20 +2,22 @@
 
 use std::sync::LazyLock;
 
+use cratekeeper_base::memory::Budget;
 use rocksdb::{BlockBasedOptions, Cache, Options, WriteBufferManager};
 
-/// Decompressed blocks of tables.
-const BLOCK_CACHE_BYTES: usize = 64 << 20;
-/// Rows that are not in a table yet. When all databases together have more, the one that is written to flushes early.
-const MEMTABLE_BYTES: usize = 96 << 20;
 /// Snapshots contain tables, and older releases must be able to read them. Raise this only with a feature level.
 const TABLE_FORMAT: i32 = 7;
 
-static BLOCK_CACHE: LazyLock<Cache> = LazyLock::new(|| Cache::new_lru_cache(BLOCK_CACHE_BYTES));
+static BLOCK_CACHE: LazyLock<Cache> =
+    LazyLock::new(|| Cache::new_lru_cache(Budget::current().block_cache_bytes));
 
 static MEMTABLES: LazyLock<WriteBufferManager> = LazyLock::new(|| {
     // Simulations and unit tests have many nodes in one process, and what one of them does must not make another one flush.
-    let bytes = if cfg!(any(test, feature = "simulation")) { 1 << 40 } else { MEMTABLE_BYTES };
+    let bytes = if cfg!(any(test, feature = "simulation")) {
+        1 << 40
+    } else {
+        Budget::current().memtable_bytes
+    };
     // Without stalls: if flushes fail, writers must get the error instead of waiting for free memory.
     WriteBufferManager::new_write_buffer_manager(bytes, false)
 });
@@ -40,7 +42,7 @@ mod tests {
     use super::*;
     use crate::raft::log_rows;
     use crate::raft::log_store::LogStore;
-    use crate::store::{Database, Family, hot_rows, upstream_files};
+    use crate::store::{Database, Family};
 
     const MIB: usize = 1 << 20;
 
@@ -49,7 +51,7 @@ mod tests {
         for name in families {
             let family = db.cf_handle(name).expect("the family exists");
             let capacity = db.property_int_value_cf(family, properties::BLOCK_CACHE_CAPACITY);
-            assert_eq!(capacity, Ok(Some(BLOCK_CACHE_BYTES as u64)), "{name}");
+            assert_eq!(capacity, Ok(Some(Budget::current().block_cache_bytes as u64)), "{name}");
             db.put_cf(family, b"key", vec![7; MIB]).expect("writes");
         }
     }
@@ -64,30 +66,5 @@ mod tests {
         fill(state.raw(), &Family::ALL.map(Family::name));
         let written = (log_rows::FAMILIES.len() + Family::ALL.len()) * MIB;
         assert!(written <= MEMTABLES.get_usage());
-    }
-
-    #[test]
-    fn a_node_stays_below_the_recommended_memory_limit() {
-        let chart = "../../deploy/helm/cratekeeper/values.yaml";
-        let values = std::fs::read_to_string(chart).expect("the chart has values");
-        assert!(values.contains("If you set a memory limit, use 1Gi or more"));
-        let bounds = [
-            BLOCK_CACHE_BYTES,
-            // While memtables are flushed, as much again can be written.
-            2 * MEMTABLE_BYTES,
-            hot_rows::BYTES_MAX,
-            // The newest log entries: `CACHED_BYTES_MAX` in `raft/log_tail.rs`.
-            4 * MIB,
-            // Index files: the default of `node.index_cache_bytes`.
-            128 * MIB,
-            upstream_files::BYTES_MAX,
-            // What a search reads of 100,000 crates.
-            25 * MIB,
-            // Readmes: `READMES_KEPT_BYTES_MAX` in the server.
-            32 * MIB,
-        ];
-        // The rest is for the program itself, connections, uploads, and the indexes of tables.
-        let sum: usize = bounds.iter().sum();
-        assert!(sum <= 1024 * MIB / 4 * 3, "{} MiB", sum / MIB);
     }
 }

@@ -7,7 +7,7 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{
     Checksum, CrateVerdicts, StreamId, StreamState, UpstreamCrate, UpstreamCrateId, Verdict,
     Version,
@@ -24,8 +24,6 @@ use super::generation::Generations;
 use crate::api::{DownloadRules, UpstreamFile, UpstreamTarball};
 use crate::clock::MajorityClock;
 
-/// Maximum memory of all files. This is enough for thousands of crates.
-pub(super) const BYTES_MAX: usize = 64 << 20;
 /// Estimated memory of a version next to the file.
 const VERSION_BYTES: usize = 100;
 /// Larger files are compressed faster, but less, because they change most often. It is the same for the index of this registry.
@@ -41,7 +39,10 @@ pub(crate) struct UpstreamFiles {
 
 impl Default for UpstreamFiles {
     fn default() -> UpstreamFiles {
-        UpstreamFiles { files: SizedCache::new(BYTES_MAX), rendering: Default::default() }
+        UpstreamFiles {
+            files: SizedCache::new(memory::UPSTREAM_INDEX_FILES),
+            rendering: Default::default(),
+        }
     }
 }
 

@@ -8,8 +8,8 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
-use cratekeeper_base::SizedCache;
 use cratekeeper_base::spawn_blocking;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{Checksum, Format, PackageId, PublishedFile};
 use cratekeeper_formats::package::PackageListing;
 use cratekeeper_services::app::ReadAccess;
@@ -22,7 +22,7 @@ use tokio::sync::Semaphore;
 use super::removed::{VersionRequest, or_removed};
 use super::request::PackageRequest;
 use crate::error::{ApiError, not_modified};
-use crate::limits::{DOCUMENTS_KEPT_BYTES_MAX, DOCUMENTS_RENDERED_MAX};
+use crate::limits::DOCUMENTS_RENDERED_MAX;
 use crate::request::downloader::{count_download, note_download};
 use crate::request::lookup::public_names::served;
 use crate::request::lookup::{catch_up, no_package, packages, read_access};
@@ -62,7 +62,7 @@ pub(super) struct Documents(SizedCache<(PackageId, String, u64), Option<Rendered
 
 impl Default for Documents {
     fn default() -> Documents {
-        Documents(SizedCache::new(DOCUMENTS_KEPT_BYTES_MAX))
+        Documents(SizedCache::new(memory::PACKAGE_DOCUMENTS))
     }
 }
 

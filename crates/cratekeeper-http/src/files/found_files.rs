@@ -1,10 +1,8 @@
 //! Remembers the own files that clients have requested, because a search in the database takes longer than sending a small file.
 
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{PackageId, PackagePart, PublishedFile};
-
-use crate::limits::FOUND_FILES_BYTES_MAX;
 
 /// Memory of a file and its key, roughly.
 const FILE_BYTES: usize = 512;
@@ -19,7 +17,7 @@ pub(super) struct FoundFiles(SizedCache<Key, (u64, FoundFile)>);
 
 impl Default for FoundFiles {
     fn default() -> FoundFiles {
-        FoundFiles(SizedCache::new(FOUND_FILES_BYTES_MAX))
+        FoundFiles(SizedCache::new(memory::FOUND_FILES))
     }
 }
 

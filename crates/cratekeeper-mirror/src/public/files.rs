@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 pub use accepting::CurrentFile;
 use bytes::Bytes;
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::{Cluster, ExecuteError};
 use cratekeeper_domain::{Checksum, FetchedFile, Format, PublicFile, PublicId};
 use cratekeeper_formats::public::Algorithm;
@@ -24,8 +24,7 @@ use cratekeeper_store::Store;
 use cratekeeper_upstream::Upstream;
 use fetching::FileRequest;
 use futures::future::BoxFuture;
-use hashes::HASHES_BYTES_MAX;
-use listing::{DATES_BYTES_MAX, ProbedDate};
+use listing::ProbedDate;
 pub use plain::FixedFile;
 use stored::Lack;
 pub use stored::ReadFrom;
@@ -82,10 +81,10 @@ impl Files {
             cluster: cluster.clone(),
             store: store.clone(),
             receiver: Receiver::new(name, cluster, disk, &prober.measures),
-            dates: SizedCache::new(DATES_BYTES_MAX),
+            dates: SizedCache::new(memory::FILE_DATES),
             running: SharedTasks::default(),
             storing: StoreScheduler::default(),
-            hashes: SizedCache::new(HASHES_BYTES_MAX),
+            hashes: SizedCache::new(memory::FILE_HASHES),
             uses: Uses::new(cluster.clone(), Arc::clone(&stored)),
             metadata: metadata::Records::new(name, store, Arc::clone(&stored)),
             running_metadata: SharedTasks::default(),

@@ -14,7 +14,7 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use checks::Checks;
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{ContentDigest, PublicId, Rejection, Tag};
 use cratekeeper_formats::image::public::Image;
 use cratekeeper_formats::public::{PublicDocument, PublicVersion, PublicVersions};
@@ -30,10 +30,6 @@ use crate::Osv;
 use crate::failure::MirrorFailure;
 use crate::shared_tasks::SharedTasks;
 
-/// Maximum sizes of the parsed records, the texts of manifests, and the lists of tags in memory.
-const RECORDS_BYTES_MAX: usize = 64 << 20;
-const TEXTS_BYTES_MAX: usize = 16 << 20;
-const TAGS_BYTES_MAX: usize = 16 << 20;
 /// The folder in which some registries have the images that people name with one word.
 const LIBRARY: &str = "library";
 
@@ -87,9 +83,9 @@ impl KnownImage {
 impl Default for Images {
     fn default() -> Images {
         Images {
-            records: SizedCache::new(RECORDS_BYTES_MAX),
-            texts: SizedCache::new(TEXTS_BYTES_MAX),
-            tags: SizedCache::new(TAGS_BYTES_MAX),
+            records: SizedCache::new(memory::IMAGE_RECORDS),
+            texts: SizedCache::new(memory::IMAGE_MANIFESTS),
+            tags: SizedCache::new(memory::IMAGE_TAGS),
             checks: Checks::default(),
             awaited: Mutex::default(),
             relayed: SharedTasks::default(),

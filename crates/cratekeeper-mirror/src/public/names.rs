@@ -1,13 +1,10 @@
 //! Caches which names are public. For a Go module, the check reads the database for each part of its path.
 
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::PackageId;
 
 use super::owner::is_public;
-
-/// Enough for about 10,000 names.
-const KEPT_BYTES_MAX: usize = 3 << 20;
 
 /// Changes with everything that decides who owns a name.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -20,7 +17,7 @@ pub struct PublicNames(SizedCache<PackageId, (Revision, bool)>);
 
 impl Default for PublicNames {
     fn default() -> PublicNames {
-        PublicNames(SizedCache::new(KEPT_BYTES_MAX))
+        PublicNames(SizedCache::new(memory::PUBLIC_NAMES))
     }
 }
 

@@ -1,7 +1,7 @@
 //! The keys and attestations of an npm upstream, with which clients verify packages. They pass unchanged, and stay in memory for a while.
 
 use bytes::Bytes;
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::PublicId;
 use cratekeeper_upstream::Fault;
 use tokio::time::Instant;
@@ -12,15 +12,12 @@ use crate::checks::FRESH_FOR;
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::measures::What;
 
-/// Maximum size of all answers in memory. An attestation has about 15 KB.
-const KEPT_BYTES_MAX: usize = 4 * 1024 * 1024;
-
 /// The last answer for each path, and its time. `None` if the upstream has nothing there.
 pub(super) struct Signatures(SizedCache<String, (Option<Bytes>, Instant)>);
 
 impl Default for Signatures {
     fn default() -> Signatures {
-        Signatures(SizedCache::new(KEPT_BYTES_MAX))
+        Signatures(SizedCache::new(memory::SIGNATURES))
     }
 }
 

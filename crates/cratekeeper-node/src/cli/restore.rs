@@ -33,7 +33,7 @@ pub(super) struct RestoreArguments {
     /// Restore events up to and including this time (RFC 3339).
     #[arg(long, value_name = "TIME", conflicts_with = "until_sequence", value_parser = parse_time)]
     until_time: Option<OffsetDateTime>,
-    /// Take over the tarball store from the cluster that made the backup. That cluster must be permanently gone.
+    /// Take over the blob storage from the cluster that made the backup. That cluster must be permanently gone.
     #[arg(long)]
     take_over_store: bool,
     /// Also issue a new administrator's token (for `cluster.admin_login`), and write it to this file, which must not exist.
@@ -48,6 +48,7 @@ pub(super) struct RestoreArguments {
 pub(super) async fn run(arguments: RestoreArguments, output: Output) -> anyhow::Result<()> {
     let (config, settings) = configuration::read(arguments.configuration)?;
     let observed = crate::observe::install(&config, &settings)?;
+    settings.apply_memory_budget();
     if let Some(warning) = relative_store(&config) {
         tracing::warn!("{warning}");
     }

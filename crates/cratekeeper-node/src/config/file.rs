@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cratekeeper_base::memory::INDEX_CACHE_BYTES;
 use serde::{Deserialize, Serialize};
 
 use super::secret::{Secret, list};
@@ -59,7 +60,10 @@ pub(super) struct Node {
     pub(super) disk_reserve_bytes: u64,
     /// Maximum number of crates, accounts and sessions that a node keeps in memory, for decisions and token checks. Other packages need no such memory.
     pub(super) folded_crates_max: usize,
-    /// Memory for the cache of index files, in bytes.
+    /// Memory that the node may use, in bytes. It sizes the caches and database buffers, and is not a hard limit. Default: the limit of
+    /// the container or systemd unit, or else 2 GiB, but at most the memory of the machine.
+    pub(super) memory_bytes: Option<usize>,
+    /// Maximum memory for the cache of index files, in bytes. What exceeds the default is added to the caches' share of `memory_bytes`.
     pub(super) index_cache_bytes: usize,
 }
 
@@ -74,7 +78,8 @@ impl Default for Node {
             drain_finish_seconds: 120,
             disk_reserve_bytes: 256 * MIB,
             folded_crates_max: 1000,
-            index_cache_bytes: 128 * 1024 * 1024,
+            memory_bytes: None,
+            index_cache_bytes: INDEX_CACHE_BYTES,
         }
     }
 }
@@ -103,7 +108,7 @@ pub(super) struct Http {
     pub(super) json_bytes_max: u32,
     /// Maximum number of publishes that are received, validated or stored at the same time. Others wait.
     pub(super) publish_in_flight_max: usize,
-    /// Maximum time from the end of an upload to its answer, in seconds; below cargo's own 30. If the tarball store needs longer,
+    /// Maximum time from the end of an upload to its answer, in seconds; below cargo's own 30. If the blob storage needs longer,
     /// the node continues to store the tarball, and publishing again succeeds once it is stored.
     pub(super) publish_deadline_seconds: u64,
     /// Maximum time for any other request, in seconds. cargo itself gives up after 30. For a download, it limits the time until
@@ -213,7 +218,7 @@ impl Default for Ops {
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Cluster {
     /// What a node with an empty data directory does: `found` a cluster (one node only, once) or `join` one. With `ordinal`, all
-    /// nodes share one configuration: the node whose name ends in `-0` founds the cluster, and the others join it.
+    /// nodes share one configuration: the node whose name ends in `-0` bootstraps the cluster, and the others join it.
     pub(super) start: String,
     /// ID of the cluster, chosen once: 1 to 64 of `a-z 0-9 - _ .`. Required to found and with `ordinal`. A node that joins with
     /// an ID never joins a different cluster.
@@ -227,7 +232,7 @@ pub(super) struct Cluster {
     pub(super) admin_token: Option<Secret>,
     /// File that contains this token.
     pub(super) admin_token_file: Option<String>,
-    /// Backup that an empty node restores when it founds the cluster: a directory, or `s3://bucket/prefix`.
+    /// Backup that an empty node restores when it bootstraps the cluster: a directory, or `s3://bucket/prefix`.
     pub(super) restore_from: Option<String>,
     /// Last event to restore: its sequence number, or a time (RFC 3339). Default: everything.
     pub(super) restore_until: Option<String>,
@@ -384,9 +389,9 @@ pub(super) struct Registry {
     pub(super) name: String,
     /// `public`, or `authenticated`: index and packages require a token that may read.
     pub(super) read_access: String,
-    /// How long a node without contact to a majority of the nodes still accepts tokens for reads, in seconds. It may have missed
+    /// How long a node without contact with a quorum of the nodes still accepts tokens for reads, in seconds. It may have missed
     /// a revocation. After that time, it answers reads with a token with 503. If `read_access` is `authenticated`, it also
-    /// reports not ready. Changes are not affected, because they always need the majority.
+    /// reports not ready. Changes are not affected, because they always need a quorum.
     pub(super) token_trust_seconds: u64,
     /// Whether to record which people have downloaded which version. With `false`, only the jobs of trusted pipelines are recorded with a name.
     /// What is already recorded stays.
@@ -448,7 +453,7 @@ impl Default for Registry {
 }
 
 /// Lets tokens and passwords of the old registry read at `registry.old_addresses`, if `read_access` is `authenticated`. They never change anything, and
-/// read no package with a reading limit.
+/// read no package with restricted read permissions.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct OldTokens {
@@ -467,7 +472,7 @@ pub(super) struct OldTokens {
 pub(super) struct Docs {
     /// URL for documentation alone, with a subdomain of `http.public_url` that leads to the same nodes: `https://docs.crates.example.org`. If
     /// `read_access` is `authenticated`, there is no documentation without it, because scripts of authors must not run next to the pages on which
-    /// people are signed in. With `https://*.docs.crates.example.org`, each crate has its own host name. Crates with a reading limit need that.
+    /// people are signed in. With `https://*.docs.crates.example.org`, each crate has its own host name. Crates with restricted read permissions need that.
     /// Default: documentation is part of `http.public_url`.
     pub(super) url: Option<String>,
 }
@@ -632,7 +637,7 @@ pub(super) struct Policy {
     /// Advisories about public packages, for rules and `npm audit`: the URL of the OSV database, or a directory that contains its
     /// `all.zip` in `npm`, `PyPI`, `Maven`, `Go` or `RubyGems`. The leader reads those of the formats that have an upstream, or of npm if none has one, and looks for
     /// new ones every 5 minutes. Until they were read once, no one can use public packages of that format. Without them,
-    /// no rule can recognize malware in these packages, and audits fail. Once a list of contents names them, the leader also reads the other
+    /// no rule can recognize malware in these packages, and audits fail. Once an SBOM names them, the leader also reads the other
     /// formats, `crates.io`, `Debian`, `Ubuntu` and `Alpine`. A mirror of crates uses `crates.io`, but also works without it.
     pub(super) osv: Option<String>,
     /// PEM file with additional CA certificates for the URLs in `advisories` and `osv`.
@@ -737,8 +742,8 @@ pub(super) struct Webhook {
     /// `packages` or `owners`.
     #[serde(deserialize_with = "list")]
     pub(super) events: Vec<String>,
-    /// Packages whose events are sent: IDs such as `anvils` and `image:shop/cart`, or prefixes such as `forge-*` and `npm:*`. A package with a
-    /// reading limit needs its exact ID. Default: all packages without a reading limit.
+    /// Packages whose events are sent: IDs such as `anvils` and `image:shop/cart`, or prefixes such as `forge-*` and `npm:*`. A package with
+    /// restricted read permissions needs its exact ID. Default: all unrestricted packages.
     #[serde(deserialize_with = "list")]
     pub(super) packages: Vec<String>,
     /// Accounts and teams whose packages the receiver follows, such as `team:platform`. Has no effect on `version.refused`. Default: all.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_backup::{BackupSettings, PlaceSettings, Until};
+use cratekeeper_base::memory::Budget;
 use cratekeeper_cluster::{NodeRole, PeerTls, RaftOptions};
 use cratekeeper_domain::{Login, TokenText, UpstreamName};
 use cratekeeper_identity::Issuer;
@@ -29,6 +30,8 @@ pub(crate) struct Settings {
     pub(crate) snapshot_bytes_per_second: Option<u64>,
     pub(crate) disk_reserve_bytes: u64,
     pub(crate) folded_crates_max: usize,
+    /// `None` means what the system allows.
+    pub(crate) memory_bytes: Option<usize>,
     pub(crate) index_cache_bytes: usize,
     pub(crate) listen: ListenSettings,
     pub(crate) http: HttpSettings,
@@ -62,6 +65,20 @@ pub(crate) struct Settings {
     /// Backup with which a founding node starts, if any.
     pub(crate) restore: Option<RestoreSettings>,
     pub(crate) log: LogSettings,
+}
+
+impl Settings {
+    /// Sizes the caches and databases of this process. Call this before the node opens its data.
+    pub(crate) fn apply_memory_budget(&self) {
+        Budget::configure(self.memory_bytes, self.index_cache_bytes);
+        let budget = Budget::current();
+        tracing::info!(
+            total_bytes = budget.total_bytes,
+            cache_bytes = budget.pool_bytes,
+            database_bytes = budget.block_cache_bytes + budget.memtable_bytes,
+            "memory budget"
+        );
+    }
 }
 
 /// How a node leaves the cluster. See `crate::serve::drain`.

@@ -69,6 +69,7 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
         snapshot_bytes_per_second: peer::snapshot_rate(&config.peer)?,
         disk_reserve_bytes: config.node.disk_reserve_bytes,
         folded_crates_max: config.node.folded_crates_max,
+        memory_bytes: node::memory_bytes(&config.node)?,
         index_cache_bytes: config.node.index_cache_bytes,
         listen: http::listen(&config.http)?,
         upstreams: upstream::upstreams(config, &http.public_url)?,
@@ -152,11 +153,17 @@ mod tests {
     }
 
     #[test]
+    fn a_memory_budget_in_the_wrong_unit_is_rejected() {
+        assert!(refused(&["node.memory_bytes=1536"]).ends_with("Correct node.memory_bytes."));
+        assert_eq!(refused(&["node.memory_bytes=268435456"]), "accepted");
+    }
+
+    #[test]
     fn errors_of_different_parts_are_reported_together() {
         let set = ["registry.read_access=private", "http.listen=8080", "tarballs.kind=s3"];
         insta::assert_snapshot!(refused(&set), @r#"
         invalid address "8080": expected an IP address and a port, such as "0.0.0.0:8080". Correct http.listen.
-        missing tarball store: expected the name of a bucket. Set tarballs.bucket, or use tarballs.kind = "disk" with a directory.
+        missing blob storage: expected the name of a bucket. Set tarballs.bucket, or use tarballs.kind = "disk" with a directory.
         invalid read access "private": expected "public" or "authenticated". Correct registry.read_access.
         "#);
     }
@@ -203,7 +210,7 @@ mod tests {
         invalid start "begin": expected "found", "join" or "ordinal". Correct cluster.start.
         invalid node name "north": expected a number at the end, such as "-0", because cluster.start is "ordinal". Correct node.name or cluster.start.
         invalid role "watcher": expected "voter" or "reader". Correct node.role.
-        invalid start "found": expected "join" or "ordinal", because a reader cannot found a cluster. Correct cluster.start.
+        invalid start "found": expected "join" or "ordinal", because a reader cannot bootstrap a cluster. Correct cluster.start.
         invalid time 9999: expected 0 to 3600 seconds. Correct node.drain_wait_seconds.
         invalid feature level 99: expected 1 to 23. Correct cluster.feature_level_max.
         invalid rate 100: expected at least 65536 bytes per second. Correct peer.snapshot_bytes_per_second.
@@ -212,10 +219,10 @@ mod tests {
         invalid token: tokens end with a checksum, so a random text does not work. Without this key, the node generates one. For Kubernetes, see "Create the first token" in the chart's README. Correct cluster.admin_token.
         invalid login `An Admin`: expected 1 to 64 characters from a-z, 0-9, `-`, `_` and `.`, starting with a letter or digit. Correct cluster.admin_login.
         invalid time 150: expected at least 300 ms, which is twice cluster.heartbeat_ms. Correct cluster.election_min_ms.
-        missing tarball store: expected the name of a bucket. Set tarballs.bucket, or use tarballs.kind = "disk" with a directory.
+        missing blob storage: expected the name of a bucket. Set tarballs.bucket, or use tarballs.kind = "disk" with a directory.
         invalid read access "private": expected "public" or "authenticated". Correct registry.read_access.
         invalid registry name "my crates": expected letters, digits, "-" and "_", starting with a letter. Correct registry.name.
-        invalid time 2: expected at least 3 seconds, or every election would look like a lost majority. Correct registry.token_trust_seconds.
+        invalid time 2: expected at least 3 seconds, or every election would look like a lost quorum. Correct registry.token_trust_seconds.
         invalid index URL "nowhere": expected the same URL as in cargo's configuration, such as "sparse+https://crates.example.org/index/". Correct registry.own_index_aliases.
         invalid log level "loud=very": expected "error", "warn", "info", "debug", "trace", or directives such as "info,cratekeeper_cluster=debug". Correct log.level.
         "#);

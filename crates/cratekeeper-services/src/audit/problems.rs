@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
     AdvisoryVersion, CRATES_IO, CanonicalName, Choices, CrateName, Dependency, Fault, Format,
@@ -31,8 +31,6 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(3);
 const PAGE_STORE_TIMEOUT: Duration = Duration::from_millis(200);
 /// Maximum number of problems of a version that answers list.
 pub(crate) const PROBLEMS_MAX: usize = 50;
-/// Maximum memory for the versions of crates on which others depend. This is enough for thousands of crates.
-const CHOICES_BYTES_MAX: usize = 32 << 20;
 
 /// What builds can select from the crates that were needed last.
 pub struct KnownChoices(SizedCache<StreamId, CachedChoices>);
@@ -65,7 +63,7 @@ pub struct Examiner<'a> {
 
 impl Default for KnownChoices {
     fn default() -> KnownChoices {
-        KnownChoices(SizedCache::new(CHOICES_BYTES_MAX))
+        KnownChoices(SizedCache::new(memory::AUDIT_CHOICES))
     }
 }
 

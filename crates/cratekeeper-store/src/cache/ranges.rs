@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::Checksum;
 use futures::future::{BoxFuture, Shared};
 use futures::stream::{iter, try_unfold};
@@ -20,8 +20,6 @@ use super::origin::{Content, Origin};
 use crate::error::{StoreError, StoreResult};
 use crate::{ChunkStream, FileKey, Fingerprint, Store, StoredFile};
 
-/// Enough for files of 128 GiB.
-const SCANS_BYTES_MAX: usize = 16 << 20;
 /// During a scan, the client gets one byte in each interval, so that no load balancer gives up.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(3);
 
@@ -36,7 +34,7 @@ pub(crate) struct Scans(Arc<SizedCache<Checksum, (StoredFile, Scan)>>);
 
 impl Default for Scans {
     fn default() -> Scans {
-        Scans(Arc::new(SizedCache::new(SCANS_BYTES_MAX)))
+        Scans(Arc::new(SizedCache::new(memory::RANGE_SCANS)))
     }
 }
 

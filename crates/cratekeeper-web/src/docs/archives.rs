@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use cratekeeper_base::{SizedCache, spawn_blocking};
+use cratekeeper_base::{SizedCache, memory, spawn_blocking};
 use cratekeeper_domain::{Checksum, StoredArchive};
 use cratekeeper_formats::docs::DocsArchive;
 use cratekeeper_http::error::ApiError;
-use cratekeeper_http::limits::{DOCS_KEPT_BYTES_MAX, DOCS_READ_MAX, TARBALL_PAUSE_MAX};
+use cratekeeper_http::limits::{DOCS_READ_MAX, TARBALL_PAUSE_MAX};
 use cratekeeper_services::app::App;
 use cratekeeper_store::StoreError;
 use futures::StreamExt;
@@ -24,7 +24,7 @@ pub(crate) struct Archives(SizedCache<Checksum, Opened>);
 
 impl Default for Archives {
     fn default() -> Archives {
-        Archives(SizedCache::new(DOCS_KEPT_BYTES_MAX))
+        Archives(SizedCache::new(memory::DOCS_ARCHIVES))
     }
 }
 

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
     Checksum, CrateHistory, Policy, PolicyHistory, PublicFacts, PublicFile, PublicHistory,
@@ -20,14 +20,13 @@ use futures::{StreamExt, stream};
 use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout_at};
 
-/// Time for reading documents. Load balancers only need to wait 35 s for a response, see `docs/install.md`.
+/// Time for reading documents. Load balancers only need to wait 35 s for a response, see `docs/install/load-balancer.md`.
 const READING_MAX: Duration = Duration::from_secs(20);
 /// Number of documents that are read at the same time.
 const READS_MAX: usize = 16;
 /// Number of events that are read in one call. One of them can have a whole index file.
 const EVENTS_READ: usize = 32;
-/// Sizes for [`LISTED`]. It has space for 50,000 packages.
-const LISTED_BYTES_MAX: usize = 64 << 20;
+/// Sizes for [`LISTED`].
 const LISTED_PACKAGE_BYTES: usize = 800;
 const LISTED_VERSION_BYTES: usize = 100;
 
@@ -36,7 +35,7 @@ type Listed = BTreeMap<String, (Option<u64>, PublicFacts)>;
 
 /// The past does not change. So people can try one rule after the other, and a run that has run out of time continues with the next one.
 static LISTED: LazyLock<SizedCache<PublicId, Arc<Listed>>> =
-    LazyLock::new(|| SizedCache::new(LISTED_BYTES_MAX));
+    LazyLock::new(|| SizedCache::new(memory::REPLAY_FACTS));
 
 /// The packages with a first download in a period.
 pub(super) struct FirstDownloads<'a> {

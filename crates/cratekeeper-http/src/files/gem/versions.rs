@@ -7,7 +7,7 @@ use axum::response::Response;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Checksum, Format, PackageId};
 use cratekeeper_mirror::public::PublicMirror;
@@ -20,7 +20,6 @@ use super::{TEXT, with_checksum};
 use crate::error::{ApiError, not_modified};
 use crate::files::documents::Document;
 use crate::files::request::PackageRequest;
-use crate::limits::GEM_LISTS_KEPT_BYTES_MAX;
 use crate::request::lookup::{catch_up, packages};
 use crate::request::read_blocking::read_blocking;
 use crate::response::caching::revalidated;
@@ -37,7 +36,7 @@ pub(crate) struct GemLists(Arc<SizedCache<Key, Arc<List>>>);
 
 impl Default for GemLists {
     fn default() -> GemLists {
-        GemLists(Arc::new(SizedCache::new(GEM_LISTS_KEPT_BYTES_MAX)))
+        GemLists(Arc::new(SizedCache::new(memory::GEM_LISTS)))
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::response::Response;
 use bytes::Bytes;
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{Checksum, Format, PublicId};
 use cratekeeper_formats::go::path::Part;
 use cratekeeper_formats::go::public::{is_query, is_version, preferred};
@@ -22,7 +22,6 @@ use super::{Subject, file, list};
 use crate::error::ApiError;
 use crate::files::documents::{self, Document};
 use crate::files::request::PackageRequest;
-use crate::limits::GO_INFOS_KEPT_BYTES_MAX;
 use crate::request::lookup::public_packages::{find_public, find_public_for};
 use crate::response::caching::shared_access;
 
@@ -31,7 +30,7 @@ pub(crate) struct Infos(SizedCache<(PublicId, String), Bytes>);
 
 impl Default for Infos {
     fn default() -> Infos {
-        Infos(SizedCache::new(GO_INFOS_KEPT_BYTES_MAX))
+        Infos(SizedCache::new(memory::GO_INFOS))
     }
 }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::response::Response;
 use bytes::{Buf, Bytes};
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{Format, PublicId};
 use cratekeeper_formats::npm::clean_version;
 use cratekeeper_formats::npm::path::Part;
@@ -29,7 +29,6 @@ use rendering::{CompressedList, List};
 use crate::error::ApiError;
 use crate::files::documents::{self, Document};
 use crate::files::request::PackageRequest;
-use crate::limits::PUBLIC_LISTS_KEPT_BYTES_MAX;
 use crate::response::caching::{depends_on_host, shared_access};
 use crate::response::compressed::accepts_gzip;
 use crate::response::etag::{self, PublicTag};
@@ -44,7 +43,7 @@ pub(crate) struct Lists(Arc<SizedCache<Key, Arc<List>>>);
 
 impl Default for Lists {
     fn default() -> Lists {
-        Lists(Arc::new(SizedCache::new(PUBLIC_LISTS_KEPT_BYTES_MAX)))
+        Lists(Arc::new(SizedCache::new(memory::PUBLIC_LISTS)))
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::bail;
 use bytes::Bytes;
-use cratekeeper_base::{SizedCache, spawn_blocking};
+use cratekeeper_base::{SizedCache, memory, spawn_blocking};
 use cratekeeper_domain::format::plain::file_name;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Checksum, UpstreamName};
@@ -32,7 +32,6 @@ const RENEW_AFTER_MS: u64 = 7 * DAY_MS;
 const CLOCK_ERROR_MS: u64 = 60_000;
 /// Minimum size with which a record counts. Any client can cause records of missing files.
 const COUNTED_BYTES_MIN: u64 = 4 << 10;
-const CACHED_BYTES_MAX: usize = 128 << 20;
 /// Parts of the names that clients try, and whose 404 they also need in an outage. Other missing files get no new record.
 const OPTIONAL_NAMES: [&str; 9] =
     ["Release", "Packages", "Sources", "Translation", ".asc", ".gpg", ".sig", ".sha256", ".prov"];
@@ -73,7 +72,7 @@ impl Records {
             stored: Arc::clone(stored),
             allows_objects: Arc::new(allows_objects),
             renewing: Arc::default(),
-            cached: Arc::new(SizedCache::new(CACHED_BYTES_MAX)),
+            cached: Arc::new(SizedCache::new(memory::CHANGING_FILES)),
         }
     }
 

@@ -4,8 +4,8 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::SizedCache;
 use cratekeeper_base::with_causes;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{Checksum, Format, PublicId, UpstreamName};
 use cratekeeper_store::{Entry, RecordStore, RecordStoreError, Stamp, Store};
 use tokio::sync::{Mutex as Turn, MutexGuard, watch};
@@ -19,14 +19,10 @@ use crate::failure::MirrorFailure;
 use crate::public::work::UNPACKING;
 use crate::shared_tasks::{SharedTasks, last_report};
 
-/// Maximum size of all records in memory. Those of a typical web application need a third of it.
-const KEPT_BYTES_MAX: usize = 96 << 20;
-/// The same for their first lines. That is enough for 70,000 packages.
-const ANSWERS_BYTES_MAX: usize = 40 << 20;
 /// A store that fails faster than this delays no one, so it is asked each time.
 const SLOW_FAILURE: Duration = Duration::from_millis(500);
 const TIDY_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
-const NO_STORE: &str = "the tarball store of this registry does not answer";
+const NO_STORE: &str = "the blob storage of this registry does not answer";
 
 type Found = Result<Option<Arc<Record>>, MirrorFailure>;
 
@@ -65,8 +61,8 @@ impl Records {
         Records(Arc::new(Shared {
             upstream: upstream.clone(),
             store: store.clone(),
-            kept: SizedCache::new(KEPT_BYTES_MAX),
-            answers: SizedCache::new(ANSWERS_BYTES_MAX),
+            kept: SizedCache::new(memory::UPSTREAM_DOCUMENTS),
+            answers: SizedCache::new(memory::UPSTREAM_ANSWERS),
             editions: SizedCache::default(),
             copies: Copies::new(store),
             loading: SharedTasks::default(),

@@ -13,8 +13,6 @@ use crate::failure::MirrorFailure;
 use crate::public::PublicMirror;
 use crate::public::documents::Need;
 
-/// Maximum size of all hashes in memory. That is enough for 25,000 files.
-pub(super) const HASHES_BYTES_MAX: usize = 8 << 20;
 /// Smaller pieces are hashed immediately. That takes less time than to hand them to another thread.
 const THREAD_BYTES_MIN: usize = 64 << 10;
 

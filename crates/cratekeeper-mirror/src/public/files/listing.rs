@@ -20,8 +20,6 @@ use crate::public::work::UNPACKING;
 const DATE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum wait for the size of a file. Clients can do without it, and no later request could join this one.
 const SIZE_TIMEOUT: Duration = Duration::from_secs(20);
-/// Maximum size of all dates in memory. That is enough for 25,000 versions.
-pub(super) const DATES_BYTES_MAX: usize = 8 << 20;
 
 /// `None` if the version was not probed. Otherwise, its date can still be unknown.
 pub(super) type ProbedDate = Option<Option<u64>>;

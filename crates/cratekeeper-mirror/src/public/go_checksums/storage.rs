@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use cratekeeper_base::SizedCache;
 use cratekeeper_base::with_causes;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{Checksum, UpstreamName};
 use cratekeeper_formats::go::public::Head;
 use cratekeeper_store::{RecordStore, RecordStoreError, Stamp, Store};
@@ -14,9 +14,7 @@ use parking_lot::Mutex;
 use super::{DATABASE, LATEST};
 use crate::failure::MirrorFailure;
 
-/// Enough for the records and tiles of about 1,000 versions.
-const KEPT_BYTES_MAX: usize = 16 << 20;
-const NO_STORE: &str = "the tarball store of this registry does not answer";
+const NO_STORE: &str = "the blob storage of this registry does not answer";
 
 pub(super) struct Storage {
     upstream: UpstreamName,
@@ -33,7 +31,7 @@ impl Storage {
             upstream: upstream.clone(),
             store: store.clone(),
             database,
-            kept: SizedCache::new(KEPT_BYTES_MAX),
+            kept: SizedCache::new(memory::GO_CHECKSUMS),
             head: Mutex::default(),
         }
     }

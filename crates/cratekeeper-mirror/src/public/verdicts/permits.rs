@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{PublicFile, PublicId, Verdict};
 use cratekeeper_formats::public::PublicVersions;
@@ -16,13 +16,7 @@ use crate::public::PublicMirror;
 use crate::public::documents::Edition;
 use crate::public::uses::FileId;
 
-/// Enough for 20,000 files.
-const PERMITS_BYTES_MAX: usize = 16 << 20;
 const PERMIT_BYTES: usize = 400;
-/// Enough for 60,000 packages with few advisories.
-const HISTORIES_BYTES_MAX: usize = 32 << 20;
-/// Enough for 30,000 packages with 10 files in use each.
-const DOCUMENTS_BYTES_MAX: usize = 48 << 20;
 
 pub(in crate::public) struct Permits {
     files: SizedCache<FileId, Arc<Permit>>,
@@ -50,9 +44,9 @@ struct Permit {
 impl Default for Permits {
     fn default() -> Permits {
         Permits {
-            files: SizedCache::new(PERMITS_BYTES_MAX),
-            histories: SizedCache::new(HISTORIES_BYTES_MAX),
-            documents: SizedCache::new(DOCUMENTS_BYTES_MAX),
+            files: SizedCache::new(memory::PERMITS),
+            histories: SizedCache::new(memory::HISTORY_EXTRACTS),
+            documents: SizedCache::new(memory::DOCUMENT_EXTRACTS),
         }
     }
 }

@@ -12,6 +12,8 @@ use crate::config::settings::DrainSettings;
 
 /// Longer than the grace period of any supervisor.
 const DRAIN_SECONDS_MAX: u64 = 3600;
+/// A smaller budget would not shrink anything further, and is probably in another unit.
+const MEMORY_BYTES_MIN: usize = 256 << 20;
 
 pub(super) fn data_dir(node: &Node) -> anyhow::Result<PathBuf> {
     let data_dir = PathBuf::from(&node.data_dir);
@@ -32,6 +34,15 @@ pub(super) fn role(node: &Node) -> anyhow::Result<NodeRole> {
         "voter" => Ok(NodeRole::Voter),
         "reader" => Ok(NodeRole::Reader),
         other => Err(invalid("role", other, "\"voter\" or \"reader\"", "node.role")),
+    }
+}
+
+pub(super) fn memory_bytes(node: &Node) -> anyhow::Result<Option<usize>> {
+    match node.memory_bytes {
+        Some(bytes) if bytes < MEMORY_BYTES_MIN => {
+            Err(invalid("size", bytes, "at least 268435456 bytes (256 MiB)", "node.memory_bytes"))
+        }
+        bytes => Ok(bytes),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Reads when images were built. A migration pushes them in any order, so the times of their tags do not show which are the newest.
 
 use anyhow::Context;
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{ContentDigest, ImageName, PackageId, parse_rfc3339};
 use cratekeeper_formats::image::contents::Manifest;
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
@@ -12,8 +12,6 @@ use super::basis::Basis;
 use crate::app::App;
 use crate::releases::platforms::{platforms, read_manifest};
 
-/// Enough for 250,000 images. Their entries really need a third of this.
-const CACHE_BYTES_MAX: usize = 64 << 20;
 const CONFIGURATION_BYTES_MAX: u64 = 1 << 20;
 /// The year 2001. Reproducible builds state a fixed time before that.
 const REAL_TIME_MS_MIN: u64 = 1_000_000_000_000;
@@ -22,7 +20,7 @@ pub(super) struct BuildTimes(SizedCache<ContentDigest, Option<u64>>);
 
 impl Default for BuildTimes {
     fn default() -> BuildTimes {
-        BuildTimes(SizedCache::new(CACHE_BYTES_MAX))
+        BuildTimes(SizedCache::new(memory::BUILD_TIMES))
     }
 }
 

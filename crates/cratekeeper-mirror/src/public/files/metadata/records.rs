@@ -4,15 +4,12 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use cratekeeper_base::SizedCache;
 use cratekeeper_base::with_causes;
+use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{Checksum, UpstreamName};
 use cratekeeper_store::{RecordStore, Store};
 
 use crate::stored_bytes::StoredBytes;
-
-/// Enough for about 2,000 wheels.
-const KEPT_BYTES_MAX: usize = 16 << 20;
 
 pub(crate) struct Records {
     upstream: UpstreamName,
@@ -27,7 +24,7 @@ impl Records {
             upstream: upstream.clone(),
             store: store.clone(),
             stored,
-            kept: SizedCache::new(KEPT_BYTES_MAX),
+            kept: SizedCache::new(memory::WHEEL_METADATA),
         }
     }
 
