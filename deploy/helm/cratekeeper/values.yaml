@@ -261,7 +261,7 @@ cache:
 resources:
   requests:
     cpu: 250m
-    memory: 1Gi
+    memory: 512Mi
 # -- Security context of the pods. The default complies with the `restricted` pod security standard. On OpenShift, the default IDs are left out.
 podSecurityContext:
   runAsNonRoot: true
