@@ -1,5 +1,5 @@
 //! The stored format of a bundle: one tar file with what a registry has recorded about mirrored crates and public packages, and with their
-//! files, for a closed network. The format may only be extended: every release must read what earlier ones wrote.
+//! files, for an air-gapped network. The format may only be extended: every release must read what earlier ones wrote.
 //!
 //! ```text
 //! manifest.json            what the bundle contains, with the checksum of every other file
@@ -179,7 +179,7 @@ fn header(path: &str, bytes: u64) -> io::Result<tar::Header> {
     Ok(header)
 }
 
-/// Fails if a reader would refuse the file. It may be in a closed network, where no one can export the bundle again.
+/// Fails if a reader would refuse the file. It may be in an air-gapped network, where no one can export the bundle again.
 fn must_fit(path: &str, bytes: u64) -> io::Result<()> {
     if bytes <= FILE_BYTES_MAX {
         return Ok(());

@@ -1,4 +1,4 @@
-//! `cratekeeper upstream export`: writes a bundle for a registry in a closed network.
+//! `cratekeeper upstream export`: writes a bundle for a registry in an air-gapped network.
 
 mod public;
 

@@ -1,4 +1,4 @@
-//! `cratekeeper upstream import`: brings a bundle into a registry in a closed network.
+//! `cratekeeper upstream import`: brings a bundle into a registry in an air-gapped network.
 
 mod public;
 

@@ -92,7 +92,7 @@ impl Database {
         Database::open_with(path, family_options)
     }
 
-    /// Creates a database that receives a whole history before it is used. Its tables are merged only by `end_bulk`.
+    /// Creates a database that receives a whole history before it is used. Except in `Meta`, its tables are merged only by `end_bulk`.
     pub(crate) fn create_for_bulk(path: &Path) -> Result<Database, StorageError> {
         Database::open_with(path, |family| {
             let mut options = family_options(family);

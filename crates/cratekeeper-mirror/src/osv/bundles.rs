@@ -1,4 +1,4 @@
-//! Carries the advisories into a closed network.
+//! Carries the advisories into an air-gapped network.
 
 use cratekeeper_base::now_ms;
 use cratekeeper_domain::{Ecosystem, Format, PublicAdvisories};

@@ -68,7 +68,7 @@ pub(crate) async fn get(
     }))
 }
 
-/// Malware must not get into a closed network. But the layers of a denied image can also be those of an allowed one.
+/// Malware must not get into an air-gapped network. But the layers of a denied image can also be those of an allowed one.
 async fn denied_versions(
     app: &App,
     mirror: &PublicMirror,

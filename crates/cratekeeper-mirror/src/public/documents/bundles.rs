@@ -1,4 +1,4 @@
-//! Carries documents into a closed network. Usually, that registry gets an exact copy, with all times, tags and yanks. A document that would take
+//! Carries documents into an air-gapped network. Usually, that registry gets an exact copy, with all times, tags and yanks. A document that would take
 //! something away, or that is older than the known one, is merged instead.
 
 use std::collections::{BTreeSet, HashMap};
