@@ -223,7 +223,8 @@ fn known_lines() -> BTreeSet<String> {
 fn the_guides_show_these_settings() {
     let (known, mut compared) = (known_lines(), 0);
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs");
-    let paths = fs::read_dir(docs).unwrap().map(|it| it.unwrap().path());
+    let entries = |folder| fs::read_dir(folder).unwrap().map(|it| it.unwrap().path());
+    let paths = entries(docs).filter(|it| it.is_dir()).flat_map(entries);
     for path in paths.filter(|it| it.extension().is_some_and(|it| it == "md")) {
         let guide = fs::read_to_string(&path).unwrap();
         let blocks = guide.split("```").skip(1).step_by(2);
