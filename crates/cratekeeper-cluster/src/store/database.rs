@@ -2,13 +2,14 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use cratekeeper_wire::pb::{peer, state};
 use cratekeeper_wire::{CHAIN_START, chain_hash};
 use prost::Message;
 use rocksdb::{
-    ColumnFamily, ColumnFamilyDescriptor, DB, DBRawIterator, Direction, IteratorMode, PrefixRange,
-    ReadOptions, WriteBatch, WriteOptions, properties,
+    ColumnFamily, ColumnFamilyDescriptor, DB, DBPinnableSlice, DBRawIterator, Direction,
+    IteratorMode, PrefixRange, ReadOptions, WriteBatch, WriteOptions, properties,
 };
 
 use super::error::{FirstCorruption, StorageError, missing_event};
@@ -259,7 +260,17 @@ impl Database {
     }
 
     pub(crate) fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
-        let found = self.db.get_cf(self.family(family)?, key);
+        Ok(self.get_pinned(family, key)?.map(|bytes| bytes.to_vec()))
+    }
+
+    fn get_pinned(
+        &self,
+        family: Family,
+        key: &[u8],
+    ) -> Result<Option<DBPinnableSlice<'_>>, StorageError> {
+        // The library would allocate new options for each read.
+        static OPTIONS: LazyLock<ReadOptions> = LazyLock::new(ReadOptions::default);
+        let found = self.db.get_pinned_cf_opt(self.family(family)?, key, &OPTIONS);
         Ok(found.inspect_err(|error| self.corruption.note(error))?)
     }
 
@@ -268,7 +279,7 @@ impl Database {
         family: Family,
         key: &[u8],
     ) -> Result<Option<M>, StorageError> {
-        self.get(family, key)?.map(|bytes| decode(family, &bytes)).transpose()
+        self.get_pinned(family, key)?.map(|bytes| decode(family, &bytes)).transpose()
     }
 
     /// Writes a batch atomically across all families, but does not sync it. After a power failure, the Raft log restores what is missing.
