@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::io::Write;
 
 use cratekeeper_domain::{ContentDigest, ImageName, PackageId, PublicId, Version, version_numbers};
 
@@ -200,22 +201,22 @@ pub(crate) fn search_needs(canonical: &str) -> Vec<u8> {
 
 /// Key in [`Family::Meta`]. With an empty `dependent`, it is the prefix of all these keys of one crate.
 pub(crate) fn search_dependent(canonical: &str, dependent: &str) -> Vec<u8> {
-    named("search-dependents", &format!("{canonical}\0{dependent}"))
+    named("search-dependents", format_args!("{canonical}\0{dependent}"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `version`, it is the prefix of all these keys of one package.
 pub(crate) fn search_version(package: &PackageId, version: &str) -> Vec<u8> {
-    named("search-version", &format!("{package}\0{version}"))
+    named("search-version", format_args!("{package}\0{version}"))
 }
 
 /// Key in [`Family::Meta`].
 pub(crate) fn image_tag(image: &ImageName, tag: impl Display) -> Vec<u8> {
-    named("image-tag", &format!("{image}\0{tag}"))
+    named("image-tag", format_args!("{image}\0{tag}"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `tag`, it is the prefix of all these keys of one image, and the first of them.
 pub(crate) fn image_tag_order(image: &ImageName, tag: impl Display) -> Vec<u8> {
-    named("image-tag-order", &format!("{image}\0{tag}"))
+    named("image-tag-order", format_args!("{image}\0{tag}"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `tag`, it is the prefix of all these keys of one manifest.
@@ -224,27 +225,27 @@ pub(crate) fn image_tagged(
     manifest: &ContentDigest,
     tag: impl Display,
 ) -> Vec<u8> {
-    named("image-tagged", &format!("{image}\0{manifest}\0{tag}"))
+    named("image-tagged", format_args!("{image}\0{manifest}\0{tag}"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `digest`, it is the prefix of all these keys of one image.
 pub(crate) fn image_manifest(image: &ImageName, digest: impl Display) -> Vec<u8> {
-    named(IMAGE_MANIFESTS, &format!("{image}\0{digest}"))
+    named(IMAGE_MANIFESTS, format_args!("{image}\0{digest}"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `digest`, it is the prefix of all these keys of one image.
 pub(crate) fn image_retired(image: &ImageName, digest: impl Display) -> Vec<u8> {
-    named(IMAGE_RETIRED, &format!("{image}\0{digest}"))
+    named(IMAGE_RETIRED, format_args!("{image}\0{digest}"))
 }
 
 /// Key in [`Family::Meta`].
 pub(crate) fn image_expired(image: &ImageName, digest: &ContentDigest) -> Vec<u8> {
-    named("image-expired", &format!("{image}\0{digest}"))
+    named("image-expired", format_args!("{image}\0{digest}"))
 }
 
 /// Key in [`Family::Meta`].
 pub(crate) fn image_missing(image: &ImageName, manifest: &ContentDigest) -> Vec<u8> {
-    named("image-missing", &format!("{image}\0{manifest}"))
+    named("image-missing", format_args!("{image}\0{manifest}"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `digest`, it is the prefix of all these keys of one subject.
@@ -253,7 +254,7 @@ pub(crate) fn image_referrer(
     subject: &ContentDigest,
     digest: impl Display,
 ) -> Vec<u8> {
-    named("image-referrer", &format!("{image}\0{subject}\0{digest}"))
+    named("image-referrer", format_args!("{image}\0{subject}\0{digest}"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `blocked`, it is the prefix of all these keys of one manifest.
@@ -268,12 +269,12 @@ pub(crate) fn image_block(
 
 /// Prefix of the keys of [`image_block`] in all images.
 pub(crate) fn image_blocks(digest: &ContentDigest) -> Vec<u8> {
-    named("image-block", &format!("{digest}\0"))
+    named("image-block", format_args!("{digest}\0"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `image`, it is the prefix of all these keys of one digest.
 pub(crate) fn image_blob(digest: &ContentDigest, image: impl Display) -> Vec<u8> {
-    named(IMAGE_BLOBS, &format!("{digest}\0{image}"))
+    named(IMAGE_BLOBS, format_args!("{digest}\0{image}"))
 }
 
 /// Key in [`Family::Meta`].
@@ -291,52 +292,52 @@ pub(crate) fn package_version(package: &PackageId, version: &str) -> Vec<u8> {
 
 /// Key in [`Family::Meta`]. With an empty `release`, it is the prefix of all these keys of one package.
 pub(crate) fn package_keep(package: &PackageId, release: &str) -> Vec<u8> {
-    named("package-keep", &format!("{package}\0{release}"))
+    named("package-keep", format_args!("{package}\0{release}"))
 }
 
 /// Key in [`Family::Meta`].
 pub(crate) fn package_retired(package: &PackageId, version: &str) -> Vec<u8> {
-    named(PACKAGE_RETIRED, &format!("{package}\0{version}"))
+    named(PACKAGE_RETIRED, format_args!("{package}\0{version}"))
 }
 
 /// Prefix of the keys of all versions of a package.
 pub(crate) fn package_versions(package: &PackageId) -> Vec<u8> {
-    named(PACKAGE_VERSIONS, &format!("{package}\0"))
+    named(PACKAGE_VERSIONS, format_args!("{package}\0"))
 }
 
 /// Prefix of the keys of the versions that have these [`version_numbers`].
 pub(crate) fn package_versions_with(package: &PackageId, numbers: &str) -> Vec<u8> {
-    named(PACKAGE_VERSIONS, &format!("{package}\0{numbers}\0"))
+    named(PACKAGE_VERSIONS, format_args!("{package}\0{numbers}\0"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `name`, it is the prefix of all these keys of one version.
 pub(crate) fn package_file(package: &PackageId, version: &str, name: &str) -> Vec<u8> {
-    named(PACKAGE_FILES, &format!("{package}\0{version}\0{name}"))
+    named(PACKAGE_FILES, format_args!("{package}\0{version}\0{name}"))
 }
 
 /// Prefix of the keys of all files of a package.
 pub(crate) fn package_files(package: &PackageId) -> Vec<u8> {
-    named(PACKAGE_FILES, &format!("{package}\0"))
+    named(PACKAGE_FILES, format_args!("{package}\0"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `version`, it is the prefix of all these keys of one name.
 pub(crate) fn package_file_name(package: &PackageId, name: &str, version: &str) -> Vec<u8> {
-    named("package-file-name", &format!("{package}\0{name}\0{version}"))
+    named("package-file-name", format_args!("{package}\0{name}\0{version}"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `name`, it is the prefix of all these keys of one package.
 pub(crate) fn public_file(package: &PublicId, name: &str) -> Vec<u8> {
-    named(PUBLIC_FILES, &format!("{}\0{name}", package.stored()))
+    named(PUBLIC_FILES, format_args!("{}\0{name}", package.stored()))
 }
 
 /// Key in [`Family::Meta`]. With an empty `version`, it is the prefix of all these keys of one package.
 pub(crate) fn public_removed(package: &PublicId, version: &str) -> Vec<u8> {
-    named("public-removed", &format!("{}\0{version}", package.stored()))
+    named("public-removed", format_args!("{}\0{version}", package.stored()))
 }
 
 /// Like [`public_removed`].
 pub(crate) fn public_reported(package: &PublicId, version: &str) -> Vec<u8> {
-    named("public-reported", &format!("{}\0{version}", package.stored()))
+    named("public-reported", format_args!("{}\0{version}", package.stored()))
 }
 
 /// Key in [`Family::Meta`]. The newest release has the first key.
@@ -348,12 +349,12 @@ pub(crate) fn project_release(time_ms: u64, sequence: u64) -> Vec<u8> {
 
 /// Key in [`Family::Meta`].
 pub(crate) fn project_blob(digest: &ContentDigest) -> Vec<u8> {
-    named("project-blob", &digest.to_string())
+    named("project-blob", digest)
 }
 
 /// Key in [`Family::Meta`].
 pub(crate) fn project_issuer(trust: impl Display) -> Vec<u8> {
-    named("project-issuer", &trust.to_string())
+    named("project-issuer", trust)
 }
 
 /// Key in [`Family::Meta`]. With an empty `login`, it is the prefix of all these keys.
@@ -368,12 +369,13 @@ pub(crate) fn removed_node(node: u64) -> Vec<u8> {
 
 /// Key in [`Family::Versions`].
 pub(crate) fn version_key(canonical: &str, version: &Version) -> Vec<u8> {
-    named(canonical, &version.without_build().to_string())
+    named(canonical, version.without_build())
 }
 
 /// Returns `name ‖ 0`, the prefix of all keys about one name or stream. Neither may contain a zero byte.
 pub(crate) fn prefix(name: &str) -> Vec<u8> {
-    let mut key = Vec::with_capacity(name.len() + 1);
+    // The rest of most keys fits, too.
+    let mut key = Vec::with_capacity(160);
     key.extend_from_slice(name.as_bytes());
     key.push(0);
     key
@@ -385,8 +387,9 @@ pub(crate) fn numbered(name: &str, number: u64) -> Vec<u8> {
     key
 }
 
-pub(crate) fn named(name: &str, rest: &str) -> Vec<u8> {
+pub(crate) fn named(name: &str, rest: impl Display) -> Vec<u8> {
     let mut key = prefix(name);
-    key.extend_from_slice(rest.as_bytes());
+    // Writing to memory cannot fail.
+    let _ = write!(key, "{rest}");
     key
 }

@@ -26,7 +26,7 @@ const USES: &str = "mark-use";
 const TAGS: &str = "mark-tag";
 
 fn key(kind: &str, id: &PackageId, name: &str) -> Vec<u8> {
-    named(kind, &format!("{id}\0{name}"))
+    named(kind, format_args!("{id}\0{name}"))
 }
 
 fn project(

@@ -95,11 +95,11 @@ fn project(
 }
 
 pub(super) fn blob_key(image: &ImageName, digest: impl std::fmt::Display) -> Vec<u8> {
-    named("usage-blob", &format!("{image}\0{digest}"))
+    named("usage-blob", format_args!("{image}\0{digest}"))
 }
 
 fn package_key(stream: &StreamId) -> Vec<u8> {
-    named(PACKAGES, &stream.to_string())
+    named(PACKAGES, stream)
 }
 
 fn create(ledger: Ledger<'_, '_>, id: &str) -> Result<(), StorageError> {
@@ -242,7 +242,7 @@ fn note_tarball(
     checksum: &Checksum,
     day: u32,
 ) -> Result<(), StorageError> {
-    let mut key = named(TARBALLS, &format!("{}\0", krate.upstream()));
+    let mut key = named(TARBALLS, format_args!("{}\0", krate.upstream()));
     key.extend_from_slice(&checksum.0);
     if staged.get(Family::Meta, &key)?.is_none() {
         staged.put(Family::Meta, &key, day.to_be_bytes().to_vec());

@@ -42,7 +42,7 @@ impl Ledger<'_, '_> {
         release: impl Display,
         change: impl FnOnce(&mut UsageReleaseRow),
     ) -> Result<(), StorageError> {
-        let key = named("usage-release", &format!("{}\0{release}", self.stream));
+        let key = named("usage-release", format_args!("{}\0{release}", self.stream));
         let mut row: UsageReleaseRow = row_at(self.staged, &key)?;
         let mut differences = BTreeMap::new();
         count_files(&row, -1, &mut differences);

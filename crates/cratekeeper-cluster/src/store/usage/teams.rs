@@ -114,7 +114,7 @@ fn account_key(login: &str) -> Vec<u8> {
 }
 
 fn member_key(team: &TeamName, login: &str) -> Vec<u8> {
-    named("usage-member", &format!("{team}\0{login}"))
+    named("usage-member", format_args!("{team}\0{login}"))
 }
 
 fn groups_key(team: &TeamName) -> Vec<u8> {
