@@ -105,6 +105,9 @@ impl Proposal {
     }
 }
 
+/// Those of one package, by action and order.
+type Proposals = BTreeMap<(Action, u32), Proposal>;
+
 /// Releases that go together. For a file package, they are the next `releases` of its departures.
 struct LeavingUnit {
     releases: u32,
@@ -213,7 +216,8 @@ impl<'a> Pass<'a> {
         planned.retain(|(_, deadline)| deadline.is_marked || deadline.day <= last_day);
         let freed = inventory.freed_bytes(&Vec::from_iter(planned.iter().map(|(unit, _)| unit)));
         let (mut units, mut departures) = (Vec::with_capacity(planned.len()), Vec::new());
-        let mut marked = 0;
+        let (mut marked, mut proposals) = (0, Proposals::new());
+        let is_image = id.format() == Format::Image;
         for ((unit, deadline), freed_bytes) in planned.into_iter().zip(freed) {
             let Fate::Goes { rule: name, .. } = unit.fate else {
                 continue;
@@ -229,24 +233,22 @@ impl<'a> Pass<'a> {
 
             let position = basis.rules().rules.iter().position(|rule| rule.name == name);
             let rule = position.unwrap_or_default() as u32;
-            let leaving = LeavingUnit { releases: releases as u32, deadline, rule, freed_bytes };
-            if id.format() == Format::Image {
-                // Nothing depends on an image.
-                self.count(id, &leaving);
-                if let Some(proposal) = self.proposal(id, deadline, 0) {
-                    proposal.releases += releases;
-                }
-            } else {
+            units.push(LeavingUnit { releases: releases as u32, deadline, rule, freed_bytes });
+            if !is_image {
                 departures
                     .extend(inventory.names(&unit).map(|it| Departure::new(it, deadline.day)));
-                units.push(leaving);
+            } else if let Some(action) = basis.action(deadline) {
+                proposals.entry((action, 0)).or_default().releases += releases;
             }
         }
 
         if marked < inventory.marks.len() {
             self.work.to_unmark.insert(id.clone());
         }
-        if !units.is_empty() {
+        if is_image {
+            // Nothing depends on an image.
+            self.count(id, units, proposals);
+        } else if !units.is_empty() {
             departures.shrink_to_fit();
             self.departures.insert(id.clone(), departures);
             self.units.push((id.clone(), units));
@@ -264,34 +266,38 @@ impl<'a> Pass<'a> {
         }
     }
 
-    fn count(&mut self, id: &PackageId, unit: &LeavingUnit) {
-        if self.last_day < unit.deadline.day && !unit.deadline.is_marked {
+    /// Takes a whole package at once, because searching for it among all others is slow.
+    fn count(&mut self, id: &PackageId, mut units: Vec<LeavingUnit>, proposals: Proposals) {
+        for ((action, order), proposal) in proposals {
+            self.work.steps.insert(Step { action, order, package: id.clone() }, proposal);
+        }
+
+        units.retain(|unit| unit.deadline.is_marked || unit.deadline.day <= self.last_day);
+        if units.is_empty() {
             return;
         }
-        self.forecast.packages.entry(id.clone()).or_default().add(unit);
-        if let Some(proposed) = &self.basis.proposed {
-            let key = (proposed.rules[unit.rule as usize].name.clone(), id.clone());
-            self.forecast.by_rule.entry(key).or_default().add(unit);
+        let sums = self.forecast.packages.entry(id.clone()).or_default();
+        for unit in &units {
+            sums.add(unit);
+            if let Some(proposed) = &self.basis.proposed {
+                let key = (proposed.rules[unit.rule as usize].name.clone(), id.clone());
+                self.forecast.by_rule.entry(key).or_default().add(unit);
+            }
         }
-    }
-
-    /// Returns `None` if there is nothing to do today.
-    fn proposal(&mut self, id: &PackageId, due: Deadline, order: u32) -> Option<&mut Proposal> {
-        let action = self.basis.action(due)?;
-        Some(self.work.steps.entry(Step { action, order, package: id.clone() }).or_default())
     }
 
     /// Adds up the versions of a file package that still go, now that their dependents are known.
-    fn add_postponed(&mut self, id: PackageId, units: Vec<LeavingUnit>) {
+    fn add_postponed(&mut self, id: PackageId, mut units: Vec<LeavingUnit>) {
         let mut departures = self.departures.remove(&id).unwrap_or_default().into_iter();
-        let mut held = Vec::new();
-        for unit in units {
+        let (mut held, mut proposals) = (Vec::new(), Proposals::new());
+        for unit in &mut units {
             let mut deadline = unit.deadline;
             for member in departures.by_ref().take(unit.releases as usize) {
                 deadline = self.basis.postponed(deadline, member.day);
                 if unit.deadline.day < member.day {
                     held.push(member);
-                } else if let Some(proposal) = self.proposal(&id, unit.deadline, member.order) {
+                } else if let Some(action) = self.basis.action(unit.deadline) {
+                    let proposal = proposals.entry((action, member.order)).or_default();
                     proposal.releases += 1;
                     proposal.versions.extend([&*member.version, "\0"]);
                 }
@@ -299,9 +305,10 @@ impl<'a> Pass<'a> {
             if unit.deadline.is_marked && !deadline.is_marked {
                 self.work.to_unmark.insert(id.clone());
             }
-            self.count(&id, &LeavingUnit { deadline, ..unit });
+            unit.deadline = deadline;
         }
 
+        self.count(&id, units, proposals);
         if !held.is_empty() {
             self.forecast.holds.insert(id, held);
         }
