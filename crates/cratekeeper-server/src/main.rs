@@ -6,7 +6,7 @@
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() {
-    // In milliseconds. By default, freed memory stays for four seconds, which doubles the peak of audits.
+    // In milliseconds. By default, freed memory stays for four seconds, and counts against the limit of a container.
     #[cfg(feature = "node")]
     mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, 25);
 
