@@ -127,7 +127,7 @@ async fn a_node_without_the_store_affects_only_its_own_requests() {
     let package = Package::new("elsewhere", "1.0.0");
     let refused = cut_off.publish(&package).await;
     refused.expect_status(503);
-    assert!(refused.detail().contains("tarball"), "{}", refused.detail());
+    assert!(refused.detail().contains("blob storage"), "{}", refused.detail());
     other.publish(&package).await.expect_ok("elsewhere");
     assert_eq!(cut_off.index_lines("elsewhere").await.len(), 1);
     drop(cut);
