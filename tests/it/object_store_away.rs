@@ -25,7 +25,7 @@ async fn the_index_works_while_the_object_store_is_down() {
         let answer = publisher.publish(&late).await;
         answer.expect_status(503);
         let detail = answer.detail();
-        assert!(detail.contains("tarball"), "the sentence names what is away: {detail}");
+        assert!(detail.contains("blob storage"), "the sentence names what is away: {detail}");
     }
     for place in 0..3 {
         let client = cluster.admin_at(place);
