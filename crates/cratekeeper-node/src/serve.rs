@@ -366,4 +366,3 @@ async fn remove_search_index(data_dir: &Path) {
         tracing::warn!(%error, path = %index.display(), "cannot delete the unused search index");
     }
 }
-

@@ -54,4 +54,3 @@ fn leads_to(status: StatusCode, url: &str) -> Result<Response, ApiError> {
     response.headers_mut().insert(LOCATION, location);
     Ok(response)
 }
-

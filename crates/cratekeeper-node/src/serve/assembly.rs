@@ -134,4 +134,3 @@ fn start(settings: &Settings, restores: bool) -> anyhow::Result<Start> {
         }
     }
 }
-
