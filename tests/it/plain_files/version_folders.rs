@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::{Checksum, NEWEST_LEVEL};
 use cratekeeper_tests::{
-    Client, Cluster, IdentityProvider, previous_release, serving_files, wait_until,
+    Client, Cluster, IdentityProvider, Visitor, previous_release, serving_files, wait_until,
 };
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -142,6 +142,12 @@ async fn limits_and_namespaces_keep_their_effect(cluster: &Cluster, alice: &Clie
         cluster.cli(&["limit", pattern, "--to", "alice"]).ok().await;
     }
     store(alice, "twin/1.0 secret key").await;
+    store(alice, "twin/docs 1.0 guide").await;
+    let admin = Visitor::new(&cluster.public_url).with_token(cluster.admin().token());
+    for (name, has_own_limit) in [("python", true), ("twin/docs", false)] {
+        let page = admin.get(&format!("/packages/file:{name}?tab=settings")).await;
+        assert_eq!(page.expect_ok(name).text().contains("Remove this limit"), has_own_limit);
+    }
     cluster.cli("limit file:twin --open").ok().await;
     assert_eq!(read(bob, "twin/1.0/secret/key").await, "404");
 

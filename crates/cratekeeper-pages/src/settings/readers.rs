@@ -33,8 +33,8 @@ impl SettingsPage<'_> {
     }
 
     fn new_limit(&self) -> Markup {
-        // A limit for several packages is changed on its own page.
-        let own = self.limit.filter(|limit| !limit.crates.as_str().ends_with('*'));
+        // A limit for a prefix, an enclosing package or another spelling is changed on its own page.
+        let own = self.limit.filter(|limit| limit.is_for(&self.head.id));
         let readers = own.map(|limit| {
             let readers: Vec<String> = limit.readers.iter().map(ToString::to_string).collect();
             readers.join(" ")

@@ -6,13 +6,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::access::namespace::longest_match;
 use crate::format::plain::OwnPath;
 use crate::name::package_id::one_spelling;
-use crate::name::{Owner, Pattern};
+use crate::name::{Owner, PackageId, Pattern};
 
 /// Only these can read the matching packages, apart from owners and administrators.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadingLimit {
     pub crates: Pattern,
     pub readers: BTreeSet<Owner>,
+}
+
+impl ReadingLimit {
+    /// Returns whether a command with the ID of this package replaces or removes this limit.
+    pub fn is_for(&self, id: &PackageId) -> bool {
+        key(&self.crates.canonical()) == key(&id.canonical())
+    }
 }
 
 /// By pattern in the spelling that all confusable names share.
@@ -130,7 +137,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{Access, Format, NameOwner, PackageId, Policy};
+    use crate::{Access, Format, NameOwner, Policy};
 
     fn limits(patterns: impl IntoIterator<Item = Pattern>) -> ReadingLimits {
         let mut limits = ReadingLimits::default();
