@@ -134,6 +134,15 @@ async fn pruning_spares_the_newest_tags() {
     assert_eq!(pruned["removed"][0], small_image(20).digest());
     assert_eq!(image.tags(None).await, ["git-1", "git-3", "git-4", "v1"]);
     assert_eq!(other.tags(None).await, ["git-1"]);
+
+    // A kept signature would go with its image.
+    let signature =
+        ImageContent::about(&small_image(30), "application/vnd.example.signature", b"signed");
+    let digest = signature.digest();
+    image.push(&digest, &signature).await;
+    cluster.cli(&["package", "keep", ID, digest.as_str(), "--reason", "evidence"]).ok().await;
+    cluster.cli("package prune image:platform/api --keep 0").ok().await;
+    assert_eq!(image.tags(None).await, ["git-3"]);
     cluster.assert_explained().await;
 }
 

@@ -103,10 +103,21 @@ impl<'a> ManifestGraph<'a> {
 
     /// Returns a manifest and all that it names, also through other indexes.
     pub(super) fn with_parts(&self, manifest: usize) -> BTreeSet<usize> {
+        self.reachable(manifest, false)
+    }
+
+    /// Returns a manifest and all that can go with it: its parts, and what describes any of them.
+    pub fn with_belongings(&self, manifest: usize) -> Vec<&'a ReleaseFacts> {
+        let all = self.manifests;
+        self.reachable(manifest, true).into_iter().map(|at| &all[at]).collect()
+    }
+
+    fn reachable(&self, manifest: usize, with_signatures: bool) -> BTreeSet<usize> {
         let (mut found, mut left) = (BTreeSet::new(), vec![manifest]);
         while let Some(next) = left.pop() {
             if found.insert(next) {
-                left.extend(&self.links[next].parts);
+                let links = &self.links[next];
+                left.extend(if with_signatures { &links.belongings } else { &links.parts });
             }
         }
         found

@@ -62,10 +62,10 @@ impl PruneRule<'_> {
             }
 
             let together = Vec::from_iter(graph.with_parts(at));
-            let mut whole = together.iter().map(|part| &manifests[*part]);
-            let last_pull = whole.clone().filter_map(|it| it.downloaded_on).max();
+            let last_pull = together.iter().filter_map(|part| manifests[*part].downloaded_on).max();
+            let kept = graph.with_belongings(at).into_iter().find_map(|it| it.kept.as_deref());
             let reason = (subject.map(|it| StayReason::BelongsTo(&manifests[*it].name)))
-                .or(whole.find_map(|it| it.kept.as_deref().map(StayReason::Kept)));
+                .or(kept.map(StayReason::Kept));
             let uses = [
                 ("pushed", Some(day_of(manifest.changed_at_ms())), ""),
                 ("pulled", last_pull, ""),

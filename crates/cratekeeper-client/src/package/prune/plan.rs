@@ -1,6 +1,6 @@
 //! The plan for a package, as the command shows it.
 
-use cratekeeper_api::Package;
+use cratekeeper_api::{Keep, Manifest, Package};
 use cratekeeper_domain::{Day, Format, PackageId, Timestamp};
 use cratekeeper_formats::retention::prune::Verdict;
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
@@ -55,6 +55,21 @@ impl Plan {
         counted.filter_map(|at| self.releases[*at].downloaded_on).max().map(Day)
     }
 
+    /// Returns whether someone has kept, restored or signed an image since this plan. The registry would still remove it.
+    pub(super) fn is_overruled(
+        &self,
+        verdict: &Verdict,
+        graph: &ManifestGraph<'_>,
+        now: &Manifest,
+        kept: &[Keep],
+    ) -> bool {
+        let whole = graph.with_belongings(verdict.release);
+        let is_planned = |digest: &String| whole.iter().any(|it| it.name == *digest);
+        kept.iter().any(|keep| is_planned(&keep.release))
+            || now.restored_at.map(|time| time.day().0) > self.releases[verdict.release].restored_on
+            || !now.referrers.iter().all(is_planned)
+    }
+
     pub(super) fn to_json(&self, verdict: &Verdict) -> Value {
         let release = &self.releases[verdict.release];
         let (id, name, time) =
@@ -95,7 +110,7 @@ pub(super) fn show(rows: &[(&Plan, &Verdict)], is_image: bool) {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_api::{ImageTag, Manifest};
+    use cratekeeper_api::ImageTag;
 
     use super::super::tests::parsed;
     use super::*;
@@ -165,6 +180,38 @@ mod tests {
         two: -
         one: belongs to sha256:aa
         ");
+    }
+
+    #[test]
+    fn a_later_keep_restore_or_signature_overrules_the_plan() {
+        let named = |name: &str| ReleaseFacts { name: name.to_owned(), ..ReleaseFacts::default() };
+        let signature = ReleaseFacts { subject: Some("old".to_owned()), ..named("signature") };
+        let planned = Plan {
+            id: PackageId::parse("image:a").unwrap(),
+            position: None,
+            releases: vec![named("old"), signature, named("other")],
+            verdicts: vec![Verdict { release: 0, together: vec![0], stays: None }],
+        };
+        let graph = ManifestGraph::new(&planned.releases);
+
+        for (kept, referrer, restored_at, stays) in [
+            ("other", "signature", None, false),
+            ("old", "signature", None, true),
+            ("signature", "signature", None, true),
+            ("other", "new", None, true),
+            ("other", "signature", Some(Timestamp(1)), true),
+        ] {
+            let referrers = vec![referrer.to_owned()];
+            let now = Manifest { referrers, restored_at, ..manifest("old", &[], 1, None) };
+            let keep = Keep {
+                release: kept.to_owned(),
+                reason: String::new(),
+                kept_by: None,
+                kept_at: Timestamp(1),
+            };
+            let found = planned.is_overruled(&planned.verdicts[0], &graph, &now, &[keep]);
+            assert_eq!(found, stays, "{kept} {referrer}");
+        }
     }
 
     #[test]

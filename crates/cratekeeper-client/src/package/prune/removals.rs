@@ -5,15 +5,15 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use cratekeeper_api::{ClusterStatus, Package, Removal};
 use cratekeeper_domain::{Day, Feature, Format, Mark, Timestamp};
-use cratekeeper_formats::retention::ReleaseFacts;
 use cratekeeper_formats::retention::prune::Verdict;
+use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use super::last_uses::LastUses;
 use super::plan::Plan;
 use super::rule::Rule;
-use crate::client::{Api, ApiRejection, Retry, TryAgain, is_rejected, parse};
+use crate::client::{Api, ApiRejection, Retry, TryAgain, if_found, is_rejected, parse};
 use crate::package::read;
 use crate::package::removal::Image;
 use crate::print::note;
@@ -60,13 +60,23 @@ impl Removals<'_> {
 
     async fn remove_manifests(&mut self, plan: &Plan) -> anyhow::Result<()> {
         let mut image = Image::new(&plan.id, &plan.releases, self.api);
+        let graph = ManifestGraph::new(&plan.releases);
         for verdict in plan.going() {
-            let name = format!("{} {}", plan.id, plan.releases[verdict.release].name);
+            let digest = &plan.releases[verdict.release].name;
+            let name = format!("{} {digest}", plan.id);
             let mut is_used = self.is_used(plan, verdict).await?;
-            let Some(known) = image.manifest(verdict.release).await? else { continue };
+            let reading = read(plan.id.as_str(), Some(("reference", digest.clone())), self.api);
+            let Some(answer) = if_found(reading.await)? else { continue };
+            let now: Package = parse(&answer)?;
+            let known = now.manifests.first().context("the registry returned no manifest")?;
+            if plan.is_overruled(verdict, &graph, known, &now.kept) {
+                note(format!("{name} stays, because it was just kept, restored or signed"));
+                continue;
+            }
+
             // The node that answers can know a pull since the plan, also without `--unpulled`.
             let planned_on = plan.downloaded_on(verdict);
-            is_used |= image.is_needed(verdict.release, &known) || known.downloaded_on > planned_on;
+            is_used |= image.is_needed(verdict.release, known) || known.downloaded_on > planned_on;
             for at in verdict.together.iter().filter(|at| **at != verdict.release) {
                 is_used |= image.manifest(*at).await?.and_then(|it| it.downloaded_on) > planned_on;
             }
