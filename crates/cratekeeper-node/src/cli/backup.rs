@@ -17,6 +17,7 @@ use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::BackupApi;
 use cratekeeper_cluster::{EntryId, StoppedNode, VolumeReport};
 use cratekeeper_domain::format_size;
+use cratekeeper_domain::words::counted;
 use cratekeeper_store::{RecordStore, Store};
 use cratekeeper_wire::backup::Manifest;
 use indicatif::{ProgressBar, ProgressStyle};
@@ -400,10 +401,10 @@ fn verified_text(verified: &VerifiedBackup) {
         hex::encode(manifest.chain)
     ));
     print::line(format!(
-        "{} crates, {} versions, {} other packages; {:.1} s, {:.0} events/s",
-        manifest.totals.crates,
-        manifest.totals.versions,
-        verified.other_packages,
+        "{}, {}, {}; {:.1} s, {:.0} events/s",
+        counted(manifest.totals.crates, "crate"),
+        counted(manifest.totals.versions, "version"),
+        counted(verified.other_packages, "other package"),
         seconds,
         manifest.last_sequence as f64 / seconds.max(0.001)
     ));
