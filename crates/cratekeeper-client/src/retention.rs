@@ -159,8 +159,8 @@ fn print_plan(plan: RetentionPlan) {
         note("More releases match than are listed. Choose fewer packages with --package.");
     }
     if plan.other_packages > 0 {
-        let others = plan.other_packages;
-        note(format!("The sums also include {others} smaller packages."));
+        let others = counted(plan.other_packages, "smaller package");
+        note(format!("The sums also include {others}."));
     }
     print_notice(&plan.notice);
     note(
