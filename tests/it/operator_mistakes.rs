@@ -267,11 +267,18 @@ async fn a_node_left_by_a_lost_majority_serves_what_it_has() {
     let mut cluster = Setup::nodes(3).quick_elections().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     kill_all(&mut cluster);
+    cluster.nodes[0].start();
+    let admin = cluster.admin_at(0);
+    wait_until("the status reports that builds fail", async || {
+        let status = admin.try_send(reqwest::Method::GET, "/api/v1/cluster", None, &[]).await;
+        status.is_ok_and(|status| status.text().contains("Builds fail on this node"))
+    })
+    .await;
+
     for node in &mut cluster.nodes[1..] {
         node.wipe();
         node.start();
     }
-    cluster.nodes[0].start();
     cluster.nodes[0].wait_ready().await;
     assert_eq!(versions(&cluster, 0, "kept").await, 1);
     cluster.admin_at(0).download("kept", "1.0.0").await.expect_ok("a tarball");

@@ -198,7 +198,7 @@ impl Cluster {
     }
 
     /// For lists, which could be incomplete before. After the loss of a majority, no node has a longer one.
-    fn must_have_caught_up(&self) -> Result<(), ReadError> {
+    pub fn must_have_caught_up(&self) -> Result<(), ReadError> {
         if self.node.health().has_caught_up() || self.node.is_left_behind() {
             Ok(())
         } else {

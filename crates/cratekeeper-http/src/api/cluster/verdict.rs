@@ -50,6 +50,7 @@ pub async fn examine(app: &App) -> Result<(ClusterStatus, Verdict), ReadError> {
     let mut verdict = without_majority(
         app.cluster.missing_voters(),
         app.settings.read_access == ReadAccess::Authenticated,
+        app.cluster.must_have_caught_up().is_ok(),
     );
     let own = status.members.iter().find(|it| it.this_node && it.disk >= DiskCondition::Full);
     if let Some(own) = own {
@@ -60,18 +61,20 @@ pub async fn examine(app: &App) -> Result<(ClusterStatus, Verdict), ReadError> {
     Ok((status, verdict))
 }
 
-fn without_majority(missing: Option<String>, members_only: bool) -> Verdict {
+fn without_majority(missing: Option<String>, members_only: bool, serves_reads: bool) -> Verdict {
     let builds = if members_only {
         "Builds fail as well, because tokens cannot be checked."
-    } else {
+    } else if serves_reads {
         "Builds without a token continue to work."
+    } else {
+        "Builds fail on this node, because it has not caught up since its start. Do not restart nodes that still serve them."
     };
     let missing = missing.map(|missing| format!("{missing}."));
     let known = [
         "This node cannot reach a quorum of the voters, so nothing can be published or changed.",
         builds,
     ];
-    let advice = "Start the stopped nodes, or repair the network between them.";
+    let advice = "Start the stopped nodes, or repair the network between them. If most volumes are permanently lost, follow \"Disaster recovery\" in the documentation.";
     let findings = known.into_iter().map(str::to_owned);
     Verdict {
         health: Health::NoMajority,
@@ -246,11 +249,11 @@ mod tests {
     #[test]
     fn without_a_majority_the_missing_voters_are_named() {
         let missing = "2 of 3 voters do not answer: `node-1`, `node-3`".to_owned();
-        insta::assert_snapshot!(without_majority(Some(missing), false).findings.join("\n"), @r"
+        insta::assert_snapshot!(without_majority(Some(missing), false, true).findings.join("\n"), @r#"
         This node cannot reach a quorum of the voters, so nothing can be published or changed.
         Builds without a token continue to work.
         2 of 3 voters do not answer: `node-1`, `node-3`.
-        Start the stopped nodes, or repair the network between them.
-        ");
+        Start the stopped nodes, or repair the network between them. If most volumes are permanently lost, follow "Disaster recovery" in the documentation.
+        "#);
     }
 }
