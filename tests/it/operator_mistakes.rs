@@ -181,6 +181,14 @@ async fn a_node_serves_the_index_while_its_store_hangs(cluster: &mut Cluster, mo
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_node_stops_even_if_its_last_write_hangs() {
+    let mut cluster = Setup::nodes(1).start().await;
+    let file = cluster.nodes[0].directory.join("downloads-written-until");
+    assert!(Command::new("mkfifo").arg(file).status().expect("mkfifo runs").success());
+    cluster.nodes[0].stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_node_with_the_store_of_another_cluster_does_not_start() {
     let mut cluster = Setup::nodes(1).start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;

@@ -61,6 +61,8 @@ const LAST_NODE_GRACE: Duration = Duration::from_secs(20);
 const SECOND_TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time limit for recording the last uses of mirrored versions, and the last downloads. If all nodes stop together, there is no leader for uses.
 const LAST_RECORDS_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time limit for the last writes to the data directory, whose disk may hang.
+const LAST_FILES_TIMEOUT: Duration = Duration::from_secs(10);
 /// The ops port has only short answers.
 const OPS_GRACE: Duration = Duration::from_secs(1);
 const OPS_CONNECTIONS_MAX: usize = 64;
@@ -245,8 +247,7 @@ impl Node {
         };
         self.public.stop(finish).await;
         Box::pin(record_last_uses(&self.app)).await;
-        Box::pin(self.app.downloads.save_unshared()).await;
-        self.app.downloaded_by.pause(&self.cluster, &self.data_dir).await;
+        Box::pin(save_downloads(&self.app, &self.data_dir)).await;
         if handover == Handover::Lead {
             let deadline = Instant::now() + SECOND_TRANSFER_TIMEOUT;
             if let Err(error) = self.cluster.step_aside(deadline).await {
@@ -331,6 +332,16 @@ pub(crate) async fn record_last_uses(app: &App) {
     }
     if last_downloads.is_err() {
         tracing::warn!("cannot record the last downloads");
+    }
+}
+
+/// Saves the downloads that are not in the blob storage yet, for the next start.
+async fn save_downloads(app: &App, data_dir: &Path) {
+    let saving = async {
+        tokio::join!(app.downloads.save_unshared(), app.downloaded_by.pause(&app.cluster, data_dir))
+    };
+    if timeout(LAST_FILES_TIMEOUT, saving).await.is_err() {
+        tracing::warn!("cannot save the last downloads: the disk does not respond");
     }
 }
 
