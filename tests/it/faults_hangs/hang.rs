@@ -141,6 +141,7 @@ impl Hang {
             Hang::FollowerDisk | Hang::LeaderDisk => {
                 let node = &cluster.nodes[DISK_NODE];
                 wait_for_metric(node, "cratekeeper_disk_stalled", 1.0).await;
+                assert_ne!(node.metric("cratekeeper_search_sequence").await, Some(0.0));
                 wait_until("it is not ready", async || !node.ready().await).await;
                 wait_for_failover(site, &[DISK_NODE]).await;
             }

@@ -25,7 +25,7 @@ pub struct Gauges {
     /// Sequence of the newest event applied on this node.
     pub sequence: u64,
     /// Sequence of the newest event that search covers. Equal to `sequence`, except while search is prepared after an upgrade.
-    pub search_sequence: u64,
+    pub search_sequence: Option<u64>,
     pub databases: Vec<DatabaseGauges>,
     pub disk: Option<DiskGauges>,
     pub disk_stalled: bool,
@@ -127,7 +127,7 @@ impl Node {
         if let Ok(Ok((search_sequence, databases, disk, directories))) =
             tokio::time::timeout(DISK_TIMEOUT, measured).await
         {
-            gauges.search_sequence = search_sequence;
+            gauges.search_sequence = Some(search_sequence);
             gauges.databases = databases;
             gauges.disk = disk;
             gauges.directories = directories;

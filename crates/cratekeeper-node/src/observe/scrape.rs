@@ -62,7 +62,9 @@ fn usage(samples: &mut Samples, cluster: &Cluster) {
 
 fn node(samples: &mut Samples, gauges: &Gauges) {
     samples.put("cratekeeper_events_sequence", gauges.sequence as f64);
-    samples.put("cratekeeper_search_sequence", gauges.search_sequence as f64);
+    if let Some(sequence) = gauges.search_sequence {
+        samples.put("cratekeeper_search_sequence", sequence as f64);
+    }
     if let Some(gauges) = &gauges.raft {
         raft(samples, gauges);
     }
