@@ -144,6 +144,7 @@ async fn backups_contain_packages_and_name_missing_ones() {
     let verify = ["backup", "verify", "--tarballs", "--config", config, place];
     let verified = a_lost_file_is_named(&cluster, &verify).await;
     assert!(verified.contains("13 other packages"), "{verified}");
+    assert!(!verified.contains(" 1 segments"), "{verified}");
     let other = format!("{place}-of-a-node");
     a_lost_file_returns(&cluster, Path::new(place), &other).await;
     a_corrupt_file_does_not_stop_a_backup(&cluster, &format!("{place}-of-rot")).await;

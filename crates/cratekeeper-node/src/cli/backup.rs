@@ -395,9 +395,9 @@ fn verified_json(verified: &VerifiedBackup) -> Value {
 fn verified_text(verified: &VerifiedBackup) {
     let (manifest, seconds) = (&verified.manifest, verified.took.as_secs_f64());
     print::line(format!(
-        "{} events in {} segments are intact, chain {}",
+        "{} events in {} are intact, chain {}",
         manifest.last_sequence,
-        manifest.segments.len(),
+        counted(manifest.segments.len(), "segment"),
         hex::encode(manifest.chain)
     ));
     print::line(format!(
