@@ -3,8 +3,9 @@
 use std::fs;
 
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Client, Cluster, IdentityProvider, Image, ImageContent, Package, Setup,
-    avoid_midnight, gitlab_job, serving_images, small_image, small_index, wait_until_within,
+    BEFORE_FALLBACK, Cli, Client, Cluster, IdentityProvider, Image, ImageContent, Package, Reply,
+    ScriptedServer, Setup, avoid_midnight, gitlab_job, serving_images, small_image, small_index,
+    wait_until_within,
 };
 use serde_json::{Value, json};
 
@@ -144,6 +145,17 @@ async fn pruning_spares_the_newest_tags() {
     cluster.cli("package prune image:platform/api --keep 0").ok().await;
     assert_eq!(image.tags(None).await, ["git-3"]);
     cluster.assert_explained().await;
+
+    // This server has a signature of cosign that its list lacked.
+    let listed = admin.get("/api/v1/package?id=image:other/api").await.expect_ok("a list").json();
+    let mut late = listed.clone();
+    late["manifests"][0]["digest"] = json!(digest);
+    let server = ScriptedServer::start(move |target| {
+        Some(Reply::json(200, if target.contains(".sig") { &late } else { &listed }))
+    })
+    .await;
+    Cli::new("package prune image:other/api --keep 0").login(&server.url(), "token").ok().await;
+    assert!(server.tokens_for("/v2/").is_empty(), "it removed a signed image");
 }
 
 #[tokio::test(flavor = "multi_thread")]

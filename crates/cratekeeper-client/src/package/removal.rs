@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{Manifest, Package};
 use cratekeeper_domain::PackageId;
+use cratekeeper_formats::image::attached::tags_about;
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use reqwest::{Method, StatusCode};
 use serde::Serialize;
@@ -117,6 +118,16 @@ impl<'a> Image<'a> {
     /// Reads a manifest again. It may have been removed in the meantime.
     pub(super) async fn manifest(&self, at: usize) -> anyhow::Result<Option<Manifest>> {
         if_found(read_manifest(self.id, &self.manifests[at].name, self.api).await)
+    }
+
+    /// Returns the digests of what cosign has attached to a manifest by now with tags. These are not among its referrers.
+    pub(super) async fn attached_by_tag(&self, at: usize) -> anyhow::Result<Vec<String>> {
+        let mut digests = Vec::new();
+        for (tag, _) in Vec::from_iter(tags_about(&self.manifests[at].name)) {
+            let found = if_found(read_manifest(self.id, &tag, self.api).await)?;
+            digests.extend(found.map(|it| it.digest));
+        }
+        Ok(digests)
     }
 
     /// Returns whether an index names a manifest, or it has got a tag since it was listed.

@@ -65,10 +65,12 @@ impl Removals<'_> {
             let digest = &plan.releases[verdict.release].name;
             let name = format!("{} {digest}", plan.id);
             let mut is_used = self.is_used(plan, verdict).await?;
+            let attached = image.attached_by_tag(verdict.release).await?;
             let reading = read(plan.id.as_str(), Some(("reference", digest.clone())), self.api);
             let Some(answer) = if_found(reading.await)? else { continue };
-            let now: Package = parse(&answer)?;
-            let known = now.manifests.first().context("the registry returned no manifest")?;
+            let mut now: Package = parse(&answer)?;
+            let known = now.manifests.first_mut().context("the registry returned no manifest")?;
+            known.referrers.extend(attached);
             if plan.is_overruled(verdict, &graph, known, &now.kept) {
                 note(format!("{name} stays, because it was just kept, restored or signed"));
                 continue;
