@@ -30,8 +30,8 @@ pub struct SettingsPage<'a> {
     pub pipelines: &'a [&'a TrustedJobs],
     pub ci_systems: &'a [CiSystem<'a>],
     pub only_jobs_publish: bool,
-    /// The limit that decides who can read the package.
-    pub limit: Option<&'a ReadingLimit>,
+    /// The limits that must all admit a reader of the package.
+    pub limits: Vec<&'a ReadingLimit>,
     /// Why the visitor may not change settings, if so.
     pub refusal: Option<String>,
     pub refused: &'a RefusedForm,
@@ -71,7 +71,7 @@ impl SettingsPage<'_> {
     }
 
     fn badge(&self, frame: &Frame<'_>) -> Markup {
-        let is_public = !frame.members_only && self.limit.is_none();
+        let is_public = !frame.members_only && self.limits.is_empty();
         badge_to_copy(frame, &self.head.id, is_public)
     }
 
@@ -167,7 +167,7 @@ mod tests {
             pipelines: &[],
             ci_systems: &[CiSystem { issuer: "https://gitlab.example.com", kind: CiKind::GitLab }],
             only_jobs_publish: false,
-            limit: None,
+            limits: Vec::new(),
             refusal: None,
             refused,
         }
@@ -221,7 +221,7 @@ mod tests {
         samples::limit(&mut access, "anvils", &["team:crypto", "bob"]);
         let none = RefusedForm::default();
         let page = SettingsPage {
-            limit: access.limits.values().next(),
+            limits: access.limits.values().collect(),
             only_jobs_publish: true,
             ..page(&["alice"], &none)
         };

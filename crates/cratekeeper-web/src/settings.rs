@@ -80,7 +80,7 @@ pub(super) async fn page(
         pipelines: &pipelines.collect::<Vec<_>>(),
         ci_systems: &ci_systems,
         only_jobs_publish: package.only_jobs_publish,
-        limit: access.limit_of(&id),
+        limits: access.limits_of(&id),
         refusal: permitted.err().map(|rejection| rejection.sentence),
         head: package.head,
         refused: &refused,

@@ -181,6 +181,16 @@ async fn readers_of_folders_can_change(cluster: &Cluster, alice: &Client, bob: &
     limit("file:zip/*", "bob").await;
     store(alice, "zip/1.0 linux zip").await;
     assert_eq!(read(bob, "zip/1.0/linux/zip").await, "zip/1.0/linux/zip");
+
+    // The limit for the folder names bob, but the shorter one applies, too.
+    store(alice, "zoo 1.0 zoo").await;
+    limit("file:zoo/*", "bob").await;
+    assert_eq!(read(bob, "zoo/1.0/zoo").await, "404");
+    let admin = Visitor::new(&cluster.public_url).with_token(cluster.admin().token());
+    let page = admin.get("/packages/file:zoo?tab=settings").await;
+    for pattern in ["file:zoo/*", "file:z*"] {
+        assert!(page.text().contains(&format!("<code>{pattern}</code> applies")), "{pattern}");
+    }
 }
 
 async fn no_url_gets_two_files(cluster: &Cluster, alice: &Client) {

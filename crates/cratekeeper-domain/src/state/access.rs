@@ -211,14 +211,19 @@ impl Access {
         self.teams.values().flat_map(|team| &team.groups).map(String::as_str).collect()
     }
 
+    /// Returns all limits that apply to a package, the most precise first.
+    pub fn limits_of(&self, id: &PackageId) -> Vec<&ReadingLimit> {
+        self.limits.applying_to(&id.canonical())
+    }
+
     /// Returns the most precise limit that applies to a package.
     pub fn limit_of(&self, id: &PackageId) -> Option<&ReadingLimit> {
-        self.limits.applying_to(&id.canonical()).first().copied()
+        self.limits_of(id).first().copied()
     }
 
     /// Returns the readers of each limit that applies to a package. A reader must be in all of these lists.
     pub fn readers_of(&self, id: &PackageId) -> Vec<BTreeSet<Owner>> {
-        self.limits.applying_to(&id.canonical()).iter().map(|it| it.readers.clone()).collect()
+        self.limits_of(id).iter().map(|it| it.readers.clone()).collect()
     }
 
     /// Returns whether a limit hides the crate. `account` is `None` for a client without one.

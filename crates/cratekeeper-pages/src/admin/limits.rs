@@ -87,7 +87,7 @@ fn row(limit: &ReadingLimit) -> Markup {
                 @if limit.readers.is_empty() { span.muted { "only owners" } }
                 @else { (first_owners(&limit.readers, READERS_NAMED_MAX)) }
             }
-            td { (ask_first("Remove", &format!("the limit of {crates}"), "Everyone who can read this registry then sees these packages.", &button)) }
+            td { (ask_first("Remove", &format!("the limit of {crates}"), "Without another limit, all readers then see these packages.", &button)) }
         }
     }
 }

@@ -18,14 +18,17 @@ impl SettingsPage<'_> {
     pub(super) fn readers(&self, frame: &Frame<'_>) -> Markup {
         html! {
             @if self.done == "open" { (notice(&html! { "The limit is removed." }, None)) }
-            @match self.limit {
-                None => p { "Everyone who can read this registry can read this " (self.noun()) "." },
-                Some(limit) => p {
+            @if self.limits.is_empty() {
+                p { "Everyone who can read this registry can read this " (self.noun()) "." }
+            }
+            @for limit in &self.limits {
+                p {
                     "The limit " code { (limit.crates) } " applies. Apart from owners and administrators, it admits "
                     @if limit.readers.is_empty() { "no one." }
                     @else { (first_owners(&limit.readers, READERS_NAMED_MAX)) "." }
-                },
+                }
             }
+            @if self.limits.len() > 1 { p { "All of these limits must admit a reader." } }
             @if !frame.administers() { p.muted { "Administrators can change this." } }
             @else if frame.members_only { (self.new_limit()) }
             @else { p { a href="/admin/limits" { "All read permissions" } } }
@@ -34,7 +37,7 @@ impl SettingsPage<'_> {
 
     fn new_limit(&self) -> Markup {
         // A limit for a prefix, an enclosing package or another spelling is changed on its own page.
-        let own = self.limit.filter(|limit| limit.is_for(&self.head.id));
+        let own = self.limits.iter().find(|limit| limit.is_for(&self.head.id));
         let readers = own.map(|limit| {
             let readers: Vec<String> = limit.readers.iter().map(ToString::to_string).collect();
             readers.join(" ")
@@ -56,8 +59,8 @@ impl SettingsPage<'_> {
                 (ask_first(
                     "Remove this limit",
                     "",
-                    &format!("Everyone who can read this registry then sees this {}.", self.noun()),
-                    &html! { form method="post" { (form_name("open")) button.danger { "Let everyone see it" } } },
+                    &format!("Without another limit, all readers of this registry then see this {}.", self.noun()),
+                    &html! { form method="post" { (form_name("open")) button.danger { "Remove the limit" } } },
                 ))
             }
             p { a href="/admin/limits" { "All read permissions" } }
