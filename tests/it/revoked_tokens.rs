@@ -57,8 +57,9 @@ async fn assert_no_call_succeeds(stolen: &Client) {
     let calls = requests_with_a_token("0123456789abcdef").into_iter();
     let sent = calls.map(|(method, path, body)| async move {
         let answer = stolen.send(method.clone(), &path, body).await;
+        let only_reads = method.is_safe() || path == "/api/v1/retention/dry-run";
         // Some bodies are invalid.
-        let is_refused = if method.is_safe() { answer.status == 503 } else { answer.status >= 400 };
+        let is_refused = if only_reads { answer.status == 503 } else { answer.status >= 400 };
         (!is_refused).then(|| format!("{method} {path}: {} {}", answer.status, answer.text()))
     });
     let answered = futures::future::join_all(sent).await;

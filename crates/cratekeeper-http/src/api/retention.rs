@@ -18,6 +18,7 @@ use http::Uri;
 use crate::error::ApiError;
 use crate::limits::RETENTION_BODY_BYTES_MAX;
 use crate::request::body::{IncomingBody, parse_json};
+use crate::request::confirmed::ConfirmedCaller;
 use crate::request::extractors::Admin;
 use crate::request::lookup::catch_up;
 use crate::request::query::parameter;
@@ -114,13 +115,12 @@ pub(crate) async fn apply(
 )]
 pub(crate) async fn dry_run(
     State(app): State<Arc<App>>,
-    _admin: Admin,
+    _admin: ConfirmedCaller<Admin>,
     uri: Uri,
     body: IncomingBody,
 ) -> Result<Json<RetentionDryRun>, ApiError> {
     let rules = read_rules(body).await?;
     let listed = parameter(uri.query(), "packages").map(|it| Pattern::parse(&it)).transpose()?;
-    catch_up(&app).await?;
 
     let computed = retention::dry_run(&app, &rules).await;
     let Some(forecast) = computed.map_err(plan::failed)? else {
