@@ -156,6 +156,12 @@ async fn every_mutation_is_caught() {
             .retain(|detector| detector.name == only || detector.mutations.iter().any(is_named));
         assert!(!detectors.is_empty(), "no mutation is called {only}");
     }
+    if let Ok(shard) = std::env::var("CRATEKEEPER_MUTATION_SHARD") {
+        let numbers = shard.split_once('/').expect("a shard looks like 1/3");
+        let (number, count): (usize, usize) =
+            (numbers.0.parse().unwrap(), numbers.1.parse().unwrap());
+        detectors = detectors.into_iter().skip(number - 1).step_by(count).collect();
+    }
 
     // These builds take longer than a scenario may.
     mutated_cratekeeper();
