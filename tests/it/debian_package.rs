@@ -4,9 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use cratekeeper_tests::{Debian, Scratch, cratekeeper, figure, older_release, workspace};
+use cratekeeper_tests::{Cargo, Debian, Scratch, cratekeeper, figure, older_release, workspace};
 
 const CONFIGURATION: &str = "/etc/cratekeeper/cratekeeper.toml";
+const URL: &str = "http://localhost:8080";
 const ADMIN: &str = "cratekeeper --token-file /var/lib/cratekeeper/admin-token";
 
 #[tokio::test(flavor = "multi_thread")]
@@ -34,6 +35,11 @@ async fn installing_upgrading_and_removing_the_package_keeps_all_data() {
     debian.ok(&format!("{ADMIN} account create ada --role publisher"));
 
     upgrade(&debian);
+    let token = debian.ok("cat /var/lib/cratekeeper/admin-token");
+    let cargo = Cargo::new(&scratch, "admin", &format!("sparse+{URL}/index/"), token.trim());
+    let library = cargo.library("packaged", "1.0.0", "");
+    run_cargo(&debian, &cargo, &library, &["publish", "--no-verify", "--allow-dirty"]).await;
+
     assert_has_manual(&debian, "dpkg --contents /current/*.deb");
     assert_has_manual(&debian, "tar --list --file /current/*.tar.gz");
     let said = debian.ok("dpkg --remove cratekeeper");
@@ -50,7 +56,18 @@ async fn installing_upgrading_and_removing_the_package_keeps_all_data() {
     debian.ok("test ! -e /etc/cratekeeper");
     assert_stopped(&debian);
     continue_with_the_archive(&debian);
+    let user = cargo.library("user", "1.0.0", r#"packaged = { version = "1", registry = "mine" }"#);
+    cargo.forget();
+    run_cargo(&debian, &cargo, &user, &["fetch"]).await;
     debian.stop().await;
+}
+
+async fn run_cargo(debian: &Debian, cargo: &Cargo, project: &Path, arguments: &[&str]) {
+    let mut command = debian.client("cargo");
+    cargo.isolate(&mut command);
+    let output =
+        command.args(arguments).current_dir(project).output().await.expect("nsenter starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 /// Packages a program in the directory `/PLACE` of the machine. Returns the checksums.
@@ -73,11 +90,8 @@ fn package(debian: &Debian, place: &str, binary: &Path) -> String {
 /// The configuration for one machine, as in `docs/install/linux.md`.
 fn configuration() -> String {
     let arguments = ["config", "init", "--public-url"];
-    let printed = Command::new(cratekeeper())
-        .args(arguments)
-        .arg("https://crates.example.com")
-        .output()
-        .expect("the binary starts");
+    let printed =
+        Command::new(cratekeeper()).args(arguments).arg(URL).output().expect("the binary starts");
     assert!(printed.status.success(), "{printed:?}");
     String::from_utf8_lossy(&printed.stdout).into_owned()
 }

@@ -66,6 +66,13 @@ impl Debian {
         &self.root
     }
 
+    /// A program of this machine that runs in the container's network.
+    pub fn client(&self, program: &str) -> tokio::process::Command {
+        let mut command = tokio::process::Command::new("nsenter");
+        command.args(["--target", &self.init.to_string(), "--net", "--", program]);
+        command
+    }
+
     /// Runs a shell command as root and returns everything it prints, as an error if it fails.
     pub fn run(&self, command: &str) -> Result<String, String> {
         let output = Command::new("nsenter")
