@@ -1,4 +1,4 @@
-//! Processes that die or hang, a bucket that is away, and a full volume.
+//! Processes that die or hang, a bucket that is away, and a full or hung volume.
 
 use std::fs::File;
 use std::time::Duration;
@@ -137,6 +137,45 @@ async fn a_node_with_a_full_volume_steps_aside_until_it_is_larger(release: &Rele
         .await;
     release.rolled_out().await;
     traffic.stop(release).await.assert_none_failed();
+    release.assert_undisturbed(&before).await;
+}
+
+scenario!(
+    a_node_with_a_hung_volume_steps_aside_without_a_restart,
+    "hung-volume",
+    Mistake {
+        file: "templates/_pod.tpl",
+        right: r#""/livez" "times" $values.probes.liveness"#,
+        wrong: r#""/readyz" "times" $values.probes.liveness"#,
+        noticed: "Kubernetes would restart the node",
+    }
+);
+async fn a_node_with_a_hung_volume_steps_aside_without_a_restart(release: &Release) {
+    release.install("").await;
+    let before = release.pods().await;
+    let leader = release.leader().await;
+    let process = process_in(&leader).await;
+
+    // Only a node that writes notices the hang. Until then, requests may fail.
+    let early = Traffic::start(release).await;
+    let hang = leader.hang_syncs();
+    eventually("the node with the hung volume gets no more requests", 120, async || {
+        !release.pod(&leader.name).await.ready && is_avoided(release, &process).await
+    })
+    .await;
+
+    let traffic = Traffic::start(release).await;
+    traffic.continues(300).await;
+    let events = release.run(&format!("kubectl events --for pod/{}", leader.name)).await;
+    assert!(
+        !events.contains("Liveness probe failed"),
+        "Kubernetes would restart the node: {events}"
+    );
+
+    drop(hang);
+    release.healthy().await;
+    traffic.stop(release).await.assert_none_failed();
+    figure("a hung volume, from its first second", early.stop(release).await);
     release.assert_undisturbed(&before).await;
 }
 

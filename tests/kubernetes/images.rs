@@ -29,7 +29,9 @@ async fn the_images_can_be_built_and_pushed() {
     build(&terminal, previous, PREVIOUS_VERSION).await;
     build(&terminal, &cratekeeper(), VERSION).await;
     push(&terminal, &format!("cratekeeper:{VERSION}"), "cratekeeper:rebuilt").await;
+    push(&terminal, &format!("cratekeeper:{VERSION}"), "cratekeeper:v1").await;
     build_toolchain(&terminal).await;
+    build_sbom_worker(&terminal).await;
 }
 
 async fn build(terminal: &Terminal, program: &Path, version: &str) {
@@ -58,6 +60,20 @@ async fn build_toolchain(terminal: &Terminal) {
     );
     terminal.run(&commands).await;
     push(terminal, "toolchain:1", "toolchain:1").await;
+}
+
+/// The syft of this machine takes the place of its public image.
+async fn build_sbom_worker(terminal: &Terminal) {
+    let image = format!("cratekeeper:{VERSION}-sbom");
+    let commands = format!(
+        r#"buildah from --name syft scratch
+        buildah add syft "$(realpath "$CRATEKEEPER_TOOLS/clients/bin/syft")" /syft
+        buildah commit --quiet --rm syft localhost/syft
+        buildah build --pull-never --format docker --file deploy/container/sbom-worker.Dockerfile --tag {image} \
+            --build-arg IMAGE=localhost/cratekeeper:{VERSION} --build-arg SYFT_IMAGE=localhost/syft context"#
+    );
+    terminal.run(&commands).await;
+    push(terminal, &image, &image).await;
 }
 
 async fn push(terminal: &Terminal, image: &str, name: &str) {

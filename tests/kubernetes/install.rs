@@ -1,11 +1,11 @@
-//! Installing and uninstalling, with the commands of the guide and the chart's README.
+//! Installing and uninstalling, with the commands of the guide and both READMEs.
 
 use std::time::Duration;
 
 use cratekeeper_tests::Package;
 use tokio::net::TcpStream;
 
-use crate::harness::{GUIDE, Release};
+use crate::harness::{CHART_README, GUIDE, NODES, Release, Traffic, block};
 use crate::images::VERSION;
 
 scenario!(
@@ -24,18 +24,92 @@ async fn the_guide_installs_a_registry_that_cargo_can_use(release: &Release) {
     assert_eq!(release.terminal.follow(GUIDE, "echo works").await, "works");
     let pods = release.pods().await;
     release.assert_apart().await;
+    use_private_registry(release).await;
 
+    release.terminal.follow("docs/operate/upgrade.md", "helm upgrade crates").await;
+    release.rolled_out().await;
+    release.assert_undisturbed(&pods).await;
+}
+
+async fn use_private_registry(release: &Release) {
     let cargo = release.cargo("developer");
     cargo.ok(&cargo.library("first", "1.0.0", ""), &["publish", "--allow-dirty"]).await;
     let project =
         cargo.library("second", "1.0.0", r#"first = { version = "1", registry = "mine" }"#);
     cargo.ok(&project, &["check"]).await;
     let stranger = release.public().with_token("");
-    assert_eq!(stranger.download("first", "1.0.0").await.status, 401);
+    assert_eq!(stranger.download("first", "1.0.0").await.status, 401, "a download without a token");
+}
 
-    release.terminal.follow("docs/operate/upgrade.md", "helm upgrade crates").await;
+scenario!(
+    the_readme_installs_a_registry_that_cargo_can_use,
+    "readme",
+    Mistake {
+        file: "templates/_config.tpl",
+        right: "$keys := .Values.config -}}",
+        wrong: "$keys := .Values.configuration -}}",
+        noticed: "a download without a token",
+    }
+);
+/// Without its two commands of Docker, which need public images. `images` has pushed that tag.
+async fn the_readme_installs_a_registry_that_cargo_can_use(release: &Release) {
+    let terminal = &release.terminal;
+    release.run(&format!("kubectl delete namespace {}", terminal.namespace)).await;
+    let preparation = terminal
+        .adapted(&block("README.md", "kubectl create namespace"))
+        .replace("=KEY_ID", "=$AWS_ACCESS_KEY_ID")
+        .replace("=SECRET", "=$AWS_SECRET_ACCESS_KEY");
+    release.run(&format!("docker() {{ :; }}\n{preparation}")).await;
+    terminal.follow("README.md", "helm install crates").await;
+
+    let load_balancer = format!(
+        "kubectl create ingress own --class traefik --rule '{}/*={NODES}:80,tls=own-tls' \
+            --annotation cert-manager.io/cluster-issuer=letsencrypt",
+        terminal.host()
+    );
+    release.run(&load_balancer).await;
+    release.installed().await;
+    assert_eq!(release.pods().await.len(), 3);
+    use_private_registry(release).await;
+}
+
+scenario!(
+    rendered_manifests_install_and_update_a_registry,
+    "rendered",
+    Mistake {
+        file: "templates/secrets.yaml",
+        right: "if not .Values.admin.existingSecret",
+        wrong: "if not .Values.admin.existingsecret",
+        noticed: "each sync changes the manifests",
+    }
+);
+/// Like Argo CD, this renders the chart without access to the cluster, and ignores the hooks for tests and rollbacks.
+async fn rendered_manifests_install_and_update_a_registry(release: &Release) {
+    release.terminal.follow(CHART_README, "--show-only templates/secrets.yaml").await;
+    release.terminal.follow(CHART_README, "create secret generic crates-admin").await;
+    let template = release.install_commands().replace("helm install", "helm template --no-hooks");
+    let sync = async |flags: &str| {
+        let commands = format!(
+            "{template} --set admin.existingSecret=crates-admin {flags} > manifests.yaml
+            kubectl apply --filename manifests.yaml"
+        );
+        release.run(&commands).await;
+        release.run("sha256sum manifests.yaml").await
+    };
+
+    let first = sync("").await;
+    assert_eq!(sync("").await, first, "each sync changes the manifests");
+    release.reachable().await;
+    use_private_registry(release).await;
+
+    let before = release.pods().await;
+    let traffic = Traffic::start(release).await;
+    sync("--set image.tag=rebuilt").await;
     release.rolled_out().await;
-    release.assert_undisturbed(&pods).await;
+    traffic.stop(release).await.assert_none_failed();
+    for (old, new) in before.iter().zip(release.pods().await) {
+        assert_ne!(old.uid, new.uid, "{} was not updated", new.name);
+    }
 }
 
 scenario!(

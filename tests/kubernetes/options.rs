@@ -1,4 +1,4 @@
-//! Read replicas, renewed certificates, a mirror and the documentation worker.
+//! Read replicas, renewed certificates, a mirror and the workers.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -6,6 +6,7 @@ use std::fs;
 use cratekeeper_tests::{Cargo, Client, Package, Upstream};
 
 use crate::harness::{CHART_README, NODES, Release, Traffic, block, eventually};
+use crate::images::VERSION;
 
 scenario!(
     read_replicas_serve_everything_and_never_vote,
@@ -190,4 +191,44 @@ async fn import_old_crate(release: &Release) {
         &old.file("described").replace(r#""deps":[]"#, &format!(r#""deps":[{basis}]"#)),
     );
     release.run(&format!("cratekeeper import {} --owner admin", old.index())).await;
+}
+
+scenario!(
+    the_sbom_worker_lists_the_packages_of_an_image,
+    "sbom",
+    Mistake {
+        file: "templates/workers.yaml",
+        right: "mountPath: /tmp",
+        wrong: "mountPath: /var/tmp",
+        noticed: "the image has an SBOM",
+    }
+);
+async fn the_sbom_worker_lists_the_packages_of_an_image(release: &Release) {
+    release.install("--set 'config.packages.formats={image}'").await;
+    release.terminal.follow("docs/supply-chain/sboms.md", "--name worker").await;
+    release.run("kubectl create secret generic crates-sbom --from-file token=sbom-token").await;
+    let worker = format!("images.example.com/cratekeeper:{VERSION}-sbom");
+    release
+        .upgrade(&format!("--set sbomWorker.image={worker},sbomWorker.tokenSecret=crates-sbom"))
+        .await;
+
+    let image = format!("{}/shop/api:1", release.terminal.host());
+    release.terminal.write("package.json", r#"{"name": "lodash", "version": "4.17.15"}"#);
+    let push = format!(
+        r#"container=$(buildah from scratch)
+        buildah copy $container package.json /app/node_modules/lodash/
+        buildah commit --quiet --rm $container {image}
+        buildah push --quiet --creds "admin:$(cat admin-token)" {image}"#
+    );
+    release.run(&push).await;
+
+    eventually("the worker has its image", 300, async || {
+        release.pods_of("sbom").await.iter().any(|pod| pod.phase == "Running")
+    })
+    .await;
+    eventually("the image has an SBOM", 120, async || {
+        let sbom = release.public().get("/api/v1/package/sbom?id=image:shop/api&version=1").await;
+        sbom.text().contains("pkg:npm/lodash@4.17.15")
+    })
+    .await;
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
+use tokio::process::{Child, Command};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Pod {
@@ -46,6 +47,16 @@ impl Pod {
     pub(crate) fn signal(&self, signal: Signal) {
         let process = Pid::from_raw(self.process()).expect("an ID is positive");
         kill_process(process, signal).expect("the process runs");
+    }
+
+    /// Lets every sync hang until the result is dropped. Unlike a frozen file system, this cannot outlast the cluster.
+    pub(crate) fn hang_syncs(&self) -> Child {
+        Command::new("strace")
+            .args(["-f", "-qq", "-o", "/dev/null", "-p", &self.process().to_string()])
+            .args(["-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=900s"])
+            .kill_on_drop(true)
+            .spawn()
+            .expect("strace starts")
     }
 
     /// The root of its volume.

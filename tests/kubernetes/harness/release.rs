@@ -71,6 +71,11 @@ impl Release {
     /// Waits until the release is healthy, and the Ingress has its certificate.
     pub(crate) async fn installed(&self) {
         self.read_token().await;
+        self.reachable().await;
+    }
+
+    /// Like `installed`, for an administrator who already has the token.
+    pub(crate) async fn reachable(&self) {
         self.rolled_out().await;
         let public = self.public();
         eventually("the Ingress answers with a trusted certificate", 60, async || {
