@@ -6,10 +6,6 @@
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() {
-    // In milliseconds. By default, freed memory stays for four seconds, and counts against the limit of a container.
-    #[cfg(feature = "node")]
-    mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, 25);
-
     #[cfg(feature = "node")]
     let node = Some(cratekeeper::NODE);
     #[cfg(not(feature = "node"))]
