@@ -86,10 +86,6 @@ fn run(node: Option<Node>) -> anyhow::Result<()> {
     });
     #[cfg(unix)]
     raise_open_files_limit();
-    // Some systems use pages of 2 MiB by default, and free memory inside them is not returned. 300 misbehaving clients left 180 MiB
-    // in use. Ignore errors, because the only cost is memory.
-    #[cfg(target_os = "linux")]
-    let _ = rustix::thread::disable_transparent_huge_pages(true);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
