@@ -374,8 +374,7 @@ pub(crate) fn version_key(canonical: &str, version: &Version) -> Vec<u8> {
 
 /// Returns `name ‖ 0`, the prefix of all keys about one name or stream. Neither may contain a zero byte.
 pub(crate) fn prefix(name: &str) -> Vec<u8> {
-    // The rest of most keys fits, too.
-    let mut key = Vec::with_capacity(160);
+    let mut key = Vec::with_capacity(name.len() + 1);
     key.extend_from_slice(name.as_bytes());
     key.push(0);
     key
