@@ -145,7 +145,8 @@ impl Store {
     async fn open(&self, checksum: &Checksum) -> Result<(u64, ChunkStream), StoreError> {
         match self {
             Store::Disk(disk) => disk.read(checksum).await,
-            Store::S3(s3) => s3.read(checksum).await,
+            // Otherwise, each read from a directory would allocate and copy the large state of this call.
+            Store::S3(s3) => Box::pin(s3.read(checksum)).await,
         }
     }
 

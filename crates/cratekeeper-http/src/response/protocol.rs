@@ -62,6 +62,10 @@ pub(crate) fn is_python_upload<B>(request: &Request<B>) -> bool {
 }
 
 fn known(path: &str) -> Option<(Protocol, Format)> {
+    // Spares each download of a crate the guesses below.
+    if path.starts_with("/api/v1/crates/") {
+        return None;
+    }
     if is_scoped(path) {
         return Some((Protocol::Npm, Format::Npm));
     }
@@ -188,6 +192,7 @@ mod tests {
             assert_eq!(Protocol::at(path), Protocol::Npm, "{path}");
         }
         assert_eq!(Protocol::at("/pypi"), Protocol::Packages);
+        assert_eq!(Protocol::at("/api/v1/crates/kit/1.0.0/download"), Protocol::Cargo);
         for path in ["/com/acme/kit/1.0/kit-1.0.pom", "/example.com/kit/@v/list", "/specs.4.8.gz"] {
             assert_eq!(Protocol::at(path), Protocol::Packages, "{path}");
         }
