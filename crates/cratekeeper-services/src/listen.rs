@@ -200,9 +200,17 @@ mod tests {
         let listener = Listener::bind(&settings).await.expect("any port is free");
         let address = listener.tcp.local_addr().expect("it is bound");
         let stop = CancellationToken::new();
-        let serving = listener.serve(router, stop.clone());
+        let serving = listener.answering(Arc::new(fast_path)).serve(router, stop.clone());
         let done = tokio::spawn(async move { serving.await.close(LONG_TIMEOUT).await });
         Served { address, stop, done }
+    }
+
+    fn fast_path(
+        _: SocketAddr,
+        request: &hyper::Request<Incoming>,
+    ) -> Option<Response<Full<Bytes>>> {
+        assert_ne!(request.uri().query(), Some("panic"));
+        None
     }
 
     fn hello() -> Router {
@@ -219,6 +227,14 @@ mod tests {
         let mut bytes = Vec::new();
         let _ = stream.read_to_end(&mut bytes).await;
         String::from_utf8_lossy(&bytes).into_owned()
+    }
+
+    #[tokio::test]
+    async fn the_router_answers_after_a_panic_on_the_fast_path() {
+        let served = serve(hello(), LONG_TIMEOUT, None).await;
+        let head = "GET /?panic HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
+        let answer = answer(ask(served.address, head).await).await;
+        assert!(answer.ends_with("hello"), "{answer}");
     }
 
     #[tokio::test]

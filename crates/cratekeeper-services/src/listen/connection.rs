@@ -2,6 +2,7 @@
 
 use std::future::poll_fn;
 use std::net::SocketAddr;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -103,8 +104,9 @@ impl Connection {
             if !aliases.resolve(&mut request) {
                 old_addresses.resolve(&mut request);
             }
-            let ready = at_once.as_ref().and_then(|answer| answer(peer, &request));
-            if let Some(ready) = ready {
+            // After a panic, the router gets the request. It answers 500 if it panics, too.
+            let fast_path = || at_once.as_ref().and_then(|answer| answer(peer, &request));
+            if let Ok(Some(ready)) = catch_unwind(AssertUnwindSafe(fast_path)) {
                 return Either::Left(std::future::ready(Ok(ready.map(EitherBody::Left))));
             }
             let mut request = request.map(Body::new);
