@@ -163,6 +163,16 @@ pub(crate) async fn spoil_entries(mut cluster: Cluster) {
     cluster.nodes[leader].disarm().await;
     publish(&cluster.admin(), "odd").await;
     cluster.assert_all_run();
+
+    // A follower cannot know what a dead leader has written, even if the next leader refuses the retry.
+    let doomed = cluster.leader().await;
+    for step in [1, 2] {
+        cluster.nodes[(doomed + step) % 3].hold_up("entry-before-check=return").await;
+    }
+    cluster.nodes[doomed].abort_at("forward-received").await;
+    let retried = cluster.admin_at((doomed + 1) % 3).publish(&Package::new("odd", "2.0.0")).await;
+    cluster.nodes[doomed].kill();
+    assert!(retried.detail().contains("may or may not"), "{}", retried.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -63,6 +63,13 @@ impl Node {
                         .await;
                     return Ok(outcome);
                 }
+                // Only a rejection shows that no earlier attempt is stored, because the leader has confirmed what it read.
+                Attempt::Done(Err(error))
+                    if may_be_written && !matches!(error, ExecuteError::Rejected(_)) =>
+                {
+                    tracing::warn!(?error, "cannot retry a change whose outcome is unknown");
+                    return Err(ExecuteError::OutcomeUnknown);
+                }
                 Attempt::Done(Err(error)) => return Err(error),
                 Attempt::NotWritten => {}
                 Attempt::Unknown => may_be_written = true,
