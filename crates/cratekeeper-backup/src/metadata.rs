@@ -11,6 +11,7 @@ use cratekeeper_domain::Checksum;
 use cratekeeper_mirror::public::changing::object_in;
 use cratekeeper_store::{RecordStore, RecordStoreError, Store};
 use futures::{StreamExt, TryStreamExt, stream};
+use tokio::sync::{Mutex, MutexGuard};
 
 use crate::copies::{Copies, is_intact};
 use crate::packages::STORE;
@@ -101,7 +102,9 @@ impl MetadataArchive {
     ) -> anyhow::Result<usize> {
         let changing = files.iter().filter(|it| is_changing(&it.name)).count();
         let record_store = &self.record_store;
+        let turns = &Mutex::new(());
         let copies = stream::iter(files).map(|file| async move {
+            let _turn = wait_if_changing(turns, &file.name).await;
             let copied = copy(source, objects, &file.name, record_store).await;
             let failed = || format!("cannot copy the metadata file {}", file.name);
             anyhow::Ok(copied.with_context(failed)?.then_some(file))
@@ -151,6 +154,11 @@ pub(crate) fn is_changing(name: &str) -> bool {
     name.starts_with("changing/")
 }
 
+/// Keeps only one changing file in memory. Its copy can have 120 MiB, although its record is listed with a few bytes.
+async fn wait_if_changing<'a>(turns: &'a Mutex<()>, name: &str) -> Option<MutexGuard<'a, ()>> {
+    if is_changing(name) { Some(turns.lock().await) } else { None }
+}
+
 /// Returns the object of a changing file that is too large for its record.
 fn needed_by(name: &str, record: &Bytes) -> Option<NeededTarball> {
     let (object, checksum, bytes) = is_changing(name).then(|| object_in(record))??;
@@ -191,7 +199,9 @@ async fn read_copies(
 ) -> anyhow::Result<Vec<String>> {
     let backup = &archive.record_store;
     let names = Vec::from_iter(archive.files.keys().cloned());
+    let turns = &Mutex::new(());
     let reads = stream::iter(names).map(|name| async move {
+        let _turn = wait_if_changing(turns, &name).await;
         let path = path_of(&name)?;
         let sealed = backup.content(&path).await?.unwrap_or_default();
         let Some(content) = unseal(sealed).await? else {
