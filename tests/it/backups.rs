@@ -449,7 +449,7 @@ async fn missing_tarball_is_reported(cluster: &Cluster, place: &Path) {
     assert_eq!(result["packages"]["missing"][0]["name"], "gone");
     assert_eq!(result["events"], 0, "the first run has saved them");
     let all = refused(cluster, &[&create[..], &["--check-tarballs", "all"]].concat()).await;
-    assert!(all.contains("1 package files are missing"), "{all}");
+    assert!(all.contains("1 package file is missing"), "{all}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{CheckedTarballs, MissingTarball};
+use cratekeeper_domain::words::plural;
 use cratekeeper_store::{RecordStore, Store};
 use futures::{StreamExt, TryStreamExt, stream};
 use tokio::time::Instant;
@@ -82,8 +83,8 @@ impl RestoredPackages {
             let named = self.missing.iter().take(MISSING_NAMED_MAX);
             let named: Vec<String> = named.map(ToString::to_string).collect();
             problems.push(format!(
-                "{} package files are missing, and their downloads will fail: {}{}. The backup does not contain them. Copy them from the store that the registry used before, publish them again, or remove these versions",
-                self.missing_count,
+                "{} missing, also from the backup: {}{}. Downloads of missing files will fail. Copy the files from the store that the registry used before, publish them again, or remove these versions",
+                plural(self.missing_count, "package file is", "package files are"),
                 named.join("; "),
                 if named.len() < self.missing.len() { "; …" } else { "" }
             ));
@@ -345,7 +346,7 @@ mod tests {
         }
         assert_eq!(restored.missing.len(), MISSING_KEPT_MAX);
         let problems = restored.problems().concat();
-        assert!(problems.starts_with("2000 package files"), "{problems}");
+        assert!(problems.starts_with("2,000 package files"), "{problems}");
     }
 
     #[tokio::test]

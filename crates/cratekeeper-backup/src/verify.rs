@@ -7,6 +7,7 @@ use anyhow::{Context, bail};
 use cratekeeper_api::CheckedTarballs;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Replay, ReplayError};
+use cratekeeper_domain::words::plural;
 use cratekeeper_store::{RecordStore, Store};
 use cratekeeper_wire::backup::{BrokenBackup, Manifest};
 
@@ -75,8 +76,8 @@ pub async fn verify(
         let lost = verify_metadata(record_store).await?;
         if let Some(first) = lost.first() {
             bail!(
-                "the events are complete, but {} metadata files are missing from the backup or corrupt there, such as {first}. Run `cratekeeper backup create --check-tarballs all`",
-                lost.len()
+                "the events are complete, but {} missing from the backup or corrupt there, such as {first}. Run `cratekeeper backup create --check-tarballs all`",
+                plural(lost.len(), "metadata file is", "metadata files are")
             );
         }
     }

@@ -17,7 +17,7 @@ use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::BackupApi;
 use cratekeeper_cluster::{EntryId, StoppedNode, VolumeReport};
 use cratekeeper_domain::format_size;
-use cratekeeper_domain::words::counted;
+use cratekeeper_domain::words::{counted, plural};
 use cratekeeper_store::{RecordStore, Store};
 use cratekeeper_wire::backup::Manifest;
 use indicatif::{ProgressBar, ProgressStyle};
@@ -221,8 +221,8 @@ async fn verify_one(arguments: VerifyArguments, output: Output) -> anyhow::Resul
         && !packages.missing.is_empty()
     {
         bail!(
-            "the events are complete, but {} package files are missing from the backup or corrupt there. If no backup is in progress, delete those that are corrupt (their names in `packages` contain the checksum), and run `cratekeeper backup create --check-tarballs all` while the registry still has them",
-            packages.missing.len()
+            "the events are complete, but {} missing from the backup or corrupt there. If no backup is in progress, delete those that are corrupt (their names in `packages` contain the checksum), and run `cratekeeper backup create --check-tarballs all` while the registry still has them",
+            plural(packages.missing.len(), "package file is", "package files are")
         );
     }
     must_be_complete(verified.tarballs.map_or(0, |it| it.missing.len()))
@@ -360,8 +360,8 @@ fn packages_text(created: &CreatedBackup) -> String {
     };
     match (&created.packages, &created.packages_at) {
         (Some(added), _) => format!(
-            "{} new package files ({})",
-            added.packages,
+            "{} ({})",
+            counted(added.packages, "new package file"),
             format_size(added.bytes)
         ),
         (None, Some(at)) if at.in_backups => format!(
@@ -440,7 +440,8 @@ fn tarballs_text(checked: Option<u64>, missing: &[&MissingTarball], place: &str)
 
 fn must_be_complete(missing: usize) -> anyhow::Result<()> {
     if missing > 0 {
-        bail!("the events are complete, but {missing} package files are missing from the store");
+        let files_are = plural(missing, "package file is", "package files are");
+        bail!("the events are complete, but {files_are} missing from the store");
     }
     Ok(())
 }

@@ -10,6 +10,7 @@ use clap::Args;
 use cratekeeper_backup::{Archive, RestoredPackages, Target, Until, order, target};
 use cratekeeper_base::random_bytes;
 use cratekeeper_cluster::RestoreOutcome;
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Login, TokenHash, TokenId, TokenText, format_size};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -146,8 +147,8 @@ impl Done {
             self.seconds
         ));
         print::line(format!(
-            "{} package files copied to {store} ({})",
-            packages.copied,
+            "{} copied to {store} ({})",
+            counted(packages.copied, "package file"),
             format_size(packages.bytes)
         ));
         print::line(format!(
