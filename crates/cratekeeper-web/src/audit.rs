@@ -6,6 +6,7 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use cratekeeper_api::{NewDismissal, ReleaseVerdict};
+use cratekeeper_base::patience;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{AuditCommand, PackageId, Pattern, Problem, Scope, Timestamp};
 use cratekeeper_http::api::audit::of_release;
@@ -64,7 +65,8 @@ pub(crate) fn add_verdicts<'a>(
 }
 
 /// Like [`add_verdicts`], but audits what the last survey lacks. Waiting for the next one would read all versions of the changed packages.
-pub(crate) async fn audit_listed(visit: &Visit, packages: &mut [ListedPackage]) {
+/// A list with an install command waits beyond the deadline of the page, because malware must not get one.
+pub(crate) async fn audit_listed(visit: &Visit, packages: &mut [ListedPackage], has_command: bool) {
     let verdicts = Verdicts::last(&visit.app, visit.visibility());
     add_verdicts(&verdicts, &mut *packages);
     let auditing = async {
@@ -77,7 +79,8 @@ pub(crate) async fn audit_listed(visit: &Visit, packages: &mut [ListedPackage]) 
             }
         }
     };
-    let _is_late = timeout(AUDIT_TIMEOUT, auditing).await.is_err();
+    let limit = if has_command { AUDIT_TIMEOUT } else { patience(AUDIT_TIMEOUT) };
+    let _is_late = timeout(limit, auditing).await.is_err();
 }
 
 pub(crate) async fn of_crate(

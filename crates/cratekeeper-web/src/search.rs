@@ -44,11 +44,13 @@ async fn page(visit: &Visit) -> Result<String, ApiError> {
     let mut found = page_of(visit, query, format, number).await?;
     let (closeness, owned) = (found.closeness, std::mem::take(&mut found.by_owner));
     let mut results = found.into_list(&address, number);
+    let mut has_command = false;
     for package in results.exact_matches(text) {
         exact::complete(visit, package).await?;
+        has_command = true;
     }
     // This comes last, because a card can be about another version than its row.
-    audit_listed(visit, &mut results.packages).await;
+    audit_listed(visit, &mut results.packages, has_command).await;
     let mut owners = match (format, number) {
         (None, 1) => people::find(visit, &named, &owned)?,
         _ => Vec::new(),

@@ -83,6 +83,7 @@ async fn a_page_with_a_deadline_shows_malware_or_a_gap() {
     let first = page_with(&cluster, alice.token(), "/", &[]).await;
     let signs = ["has malware", "data-verdict=\"unchecked\"", "Load this page again"];
     assert!(signs.iter().any(|sign| first.contains(sign)), "{first}");
+    page_with(&cluster, alice.token(), "/search?q=acme", &["data-verdict=\"malware\""]).await;
     page_with(&cluster, alice.token(), "/", &["1 package has malware"]).await;
 }
 

@@ -49,7 +49,7 @@ pub(crate) async fn find(
 ) -> Result<PackageList, ApiError> {
     let page = page_number(visit.uri.query(), PACKAGES_PER_PAGE);
     let mut found = page_of(visit, query, None, page).await?;
-    audit_listed(visit, &mut found.packages).await;
+    audit_listed(visit, &mut found.packages, false).await;
     Ok(found.into_list(address, page))
 }
 
