@@ -105,7 +105,7 @@ async fn page(visit: &Visit) -> Result<String, ApiError> {
 
 /// Leaves out packages with malware, because the list would seem to recommend them.
 async fn public_in_use(visit: &Visit) -> Result<CachedPackages, ApiError> {
-    let mut cached = used_last_in(visit, &Format::ALL, "", PUBLIC_MAX).await?;
+    let mut cached = used_last_in(visit, &Format::ALL, "", PUBLIC_MAX, true).await?;
     cached.has_more = false;
     // The last downloads may be missing here. But before the first update, the registry would look empty.
     cached.is_incomplete &= !visit.app.listings.cached_packages.is_collected();

@@ -52,7 +52,7 @@ pub(crate) async fn packages(
         limit: Some(limit(text.as_deref())?),
     };
     let visibility = visibility_for(&app, caller.as_ref());
-    let found = cached_packages(&app, visibility, query, &Format::ALL).await?;
+    let found = cached_packages(&app, visibility, query, &Format::ALL, true).await?;
     Ok(Json(found))
 }
 
@@ -73,13 +73,14 @@ pub async fn cached_packages(
     visibility: Visibility,
     query: CachedPackageQuery,
     formats: &[Format],
+    needs_sizes: bool,
 ) -> Result<CachedPackageList, ApiError> {
     let mut upstreams = selected(app, query.upstream.as_deref())?;
     upstreams.retain(|name| {
         let public = app.mirrors.public_named(name.as_str());
         formats.contains(&public.map_or(Format::Crate, |it| it.upstream.format()))
     });
-    let complete = upstreams.is_empty() || Box::pin(update(app)).await;
+    let complete = upstreams.is_empty() || Box::pin(update(app, needs_sizes)).await;
 
     let selecting = read_blocking(app, move |app| {
         let is_shown = |mirrored: &MirroredId| is_still_public(app, &visibility, mirrored);

@@ -44,8 +44,10 @@ impl CachedPackages {
 }
 
 /// Adds what has changed. Returns false if that fails, or takes too long. It then continues without the caller.
-pub async fn update(app: &Arc<App>) -> bool {
-    update_names(app).await && timeout(patience(STORE_WAIT_MAX), read_store(app)).await == Ok(true)
+/// A caller that needs no sizes only starts to read the store.
+pub async fn update(app: &Arc<App>, needs_sizes: bool) -> bool {
+    let limit = if needs_sizes { STORE_WAIT_MAX } else { Duration::ZERO };
+    update_names(app).await && timeout(patience(limit), read_store(app)).await == Ok(true)
 }
 
 /// Like [`update`], without sizes and last uses.

@@ -18,7 +18,8 @@ pub(super) async fn used_last(
     upstream: Option<&str>,
     limit: usize,
 ) -> Result<CachedPackages, ApiError> {
-    let first = list(visit, upstream, &Format::ALL, "", CachedPackageOrder::Used, limit).await?;
+    let first =
+        list(visit, upstream, &Format::ALL, "", CachedPackageOrder::Used, limit, true).await?;
     Ok(CachedPackages { has_more: false, ..first })
 }
 
@@ -29,10 +30,11 @@ pub(crate) async fn used_last_in(
     formats: &[Format],
     search: &str,
     limit: usize,
+    needs_sizes: bool,
 ) -> Result<CachedPackages, ApiError> {
     let mut with_pages = formats.to_vec();
     with_pages.retain(|format| !format.facts().mirrors_paths);
-    list(visit, None, &with_pages, search, CachedPackageOrder::Used, limit).await
+    list(visit, None, &with_pages, search, CachedPackageOrder::Used, limit, needs_sizes).await
 }
 
 /// Returns the packages that the address asks for.
@@ -46,7 +48,7 @@ pub(super) async fn search(
         _ => CachedPackageOrder::Used,
     };
     let text = limit_query(&typed);
-    list(visit, upstream, &Format::ALL, text, order, LISTED_MAX).await
+    list(visit, upstream, &Format::ALL, text, order, LISTED_MAX, true).await
 }
 
 async fn list(
@@ -56,6 +58,7 @@ async fn list(
     search: &str,
     order: CachedPackageOrder,
     limit: usize,
+    needs_sizes: bool,
 ) -> Result<CachedPackages, ApiError> {
     let query = CachedPackageQuery {
         upstream: upstream.map(str::to_owned),
@@ -63,7 +66,8 @@ async fn list(
         sort: Some(order),
         limit: Some(limit),
     };
-    let found = cached_packages(&visit.app, visit.visibility(), query, formats).await?;
+    let found =
+        cached_packages(&visit.app, visit.visibility(), query, formats, needs_sizes).await?;
 
     let rows = found.packages.into_iter().filter_map(|package| {
         Some(CachedRow {

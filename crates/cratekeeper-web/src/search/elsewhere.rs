@@ -74,7 +74,7 @@ pub(super) async fn add_cached(
     };
     let formats = Vec::from_iter(Format::ALL.into_iter().filter(is_wanted));
     // The other results are useful without them.
-    let Ok(cached) = used_last_in(visit, &formats, text, CACHED_MAX).await else {
+    let Ok(cached) = used_last_in(visit, &formats, text, CACHED_MAX, false).await else {
         return Ok(());
     };
     if cached.rows.is_empty() {
