@@ -7,10 +7,10 @@
 use std::io::{self, Write};
 use std::sync::Arc;
 
+use aws_lc_rs::digest::{Context, SHA256};
 use cratekeeper_base::SizedCache;
 use cratekeeper_domain::Checksum;
 use crc32c::crc32c_append;
-use sha2::{Digest, Sha256};
 
 use crate::cache::Scans;
 
@@ -84,7 +84,7 @@ impl VerifiedFiles {
             fast: Fingerprint::default(),
             against: match expected {
                 Some(expected) => Against::Earlier(expected),
-                None => Against::Checksum(Sha256::new()),
+                None => Against::Checksum(Context::new(&SHA256)),
             },
         }
     }
@@ -99,7 +99,8 @@ pub(crate) struct Proof {
 }
 
 enum Against {
-    Checksum(Sha256),
+    /// This runs between other requests. Unlike `sha2`, the TLS library has vector code for processors without SHA-256 instructions.
+    Checksum(Context),
     Earlier(Fingerprint),
 }
 
@@ -116,7 +117,7 @@ impl Proof {
         match &mut self.against {
             Against::Earlier(expected) => self.fast == *expected,
             Against::Checksum(hasher) => {
-                let right = hasher.finalize_reset()[..] == self.checksum.0;
+                let right = hasher.clone().finish().as_ref() == self.checksum.0.as_slice();
                 if right {
                     self.proven.remember(self.checksum, self.fast);
                 }
