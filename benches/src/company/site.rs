@@ -1,6 +1,7 @@
 //! Runs the installation of a company, and sends it a planned load: three nodes, their balancer, their bucket and their upstream.
 
 use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,7 +28,7 @@ use crate::haproxy::Haproxy;
 use crate::issuer::Issuer;
 use crate::nginx::Certificate;
 use crate::node::{Nodes, Setup};
-use crate::process::{Process, free_address};
+use crate::process::{Process, free_address, output};
 use crate::rules;
 
 const NODES: usize = 3;
@@ -154,7 +155,9 @@ impl Site {
             sleep(PAUSE).await;
         }
         self.upstream.take_downloads();
-        Ok(())
+
+        // Otherwise, the kernel writes the bucket and three caches to the disk during the peak.
+        output(Command::new("sync").arg("--file-system").arg(&self.nodes.nodes[0].data)).map(drop)
     }
 
     /// Begins each step at its time, whatever has become of the others, unless `concurrent_max` are under way.
@@ -173,8 +176,10 @@ impl Site {
 
         let (mut tasks, mut outcomes) = (JoinSet::new(), Vec::new());
         let (permits, began) = (Arc::new(Semaphore::new(concurrent_max)), Instant::now());
+        let mut delay_max = Duration::ZERO;
         for (at, requests, agent) in steps {
             sleep_until(began + at).await;
+            delay_max = delay_max.max((began + at).elapsed());
             let permit = Arc::clone(&permits).acquire_owned().await?;
             tasks.spawn(async move {
                 let _permit = permit;
@@ -184,6 +189,8 @@ impl Site {
                 outcomes.extend(ended?);
             }
         }
+        // Unless it has waited for a permit, this is a stall of the machine, and not of a node.
+        progress(&format!("the load itself was up to {delay_max:.0?} late"));
         outcomes.extend(tasks.join_all().await.into_iter().flatten());
         Ok(outcomes)
     }
