@@ -122,3 +122,4 @@ mod trusted_jobs;
 mod upstream_networks;
 mod verify;
 mod webhooks;
+mod weeks;

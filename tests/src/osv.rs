@@ -214,6 +214,11 @@ impl OsvDatabase {
         state.files = files(&state.reports);
     }
 
+    /// Dates further reports after this time, for nodes whose clocks are ahead.
+    pub fn advance_to(&self, time: OffsetDateTime) {
+        self.content().changed_seconds = time.unix_timestamp();
+    }
+
     /// Loses a report without withdrawing it.
     pub fn forget(&self, id: &str) {
         let mut state = self.content();
