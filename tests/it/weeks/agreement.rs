@@ -29,7 +29,10 @@ pub(super) async fn nodes_pages_and_commands_agree(company: &Company) {
 
 async fn agree_on_versions(company: &Company) {
     let alice = &company.staff.alice;
-    let page = company.page(alice, &format!("/packages/{KIT}?tab=versions")).await;
+    let mut page = String::new();
+    for part in 1..=2 {
+        page += &company.page(alice, &format!("/packages/{KIT}?tab=versions&page={part}")).await;
+    }
     let shown = company.cli("package show").arg(KIT).ok().await;
     let mut lists = Vec::new();
     for node in company.at_each_node(alice) {
