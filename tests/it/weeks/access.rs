@@ -1,7 +1,7 @@
 //! The people of the company, their tokens, and the packages that only administrators may see.
 
 use cratekeeper_tests::{
-    Client, FORMATS, Package, sample_id, sample_paths, small_image, wait_until,
+    Client, FORMATS, Package, Visitor, sample_id, sample_paths, small_image, wait_until,
 };
 use serde_json::json;
 
@@ -11,6 +11,8 @@ use super::{DEPARTURE, INTERNSHIP_ENDS};
 
 /// The name of a hidden package in each format.
 const HIDDEN: &str = "merger";
+/// The page repeats the query, so that is only a part of the name.
+const SEARCH: &str = "/search?q=merg";
 const LISTS: [&str; 6] = [
     "/api/v1/packages",
     "/api/v1/crates?q=merger",
@@ -99,9 +101,18 @@ pub(super) async fn hidden_packages_stay_hidden(company: &Company) {
         }
     }
 
-    for path in ["/", "/search?q=merg", "/storage", "/vulnerabilities"] {
-        company.page(&company.cluster.admin(), path).await;
-        let page = company.page(&company.staff.bob, path).await;
+    // Both must ask the same node to share its caches. The nodes take turns.
+    let nodes = &company.cluster.nodes;
+    let visitor = Visitor::new(&nodes[usize::from(company.today) % nodes.len()].url());
+    let admin = visitor.with_token(&company.cluster.admin_token);
+    let bob = visitor.with_token(company.staff.bob.token());
+    wait_until("administrators find the hidden packages", async || {
+        admin.get(SEARCH).await.text().contains(HIDDEN)
+    })
+    .await;
+    for path in ["/", SEARCH, "/storage", "/vulnerabilities"] {
+        admin.get(path).await.expect_status(200);
+        let page = bob.get(path).await.expect_ok("a page").text();
         assert!(!page.contains(HIDDEN), "{path}: {page}");
     }
     for message in company.world.receiver.accepted() {

@@ -89,7 +89,8 @@ async fn build_with_cargo(company: &Company) -> PathBuf {
     let (day, index) = (company.today, mirrored_index_path(DEPENDENCY));
     let (version, too_young) = (version_of(day), version_of(day + 1));
     // An index file stays fresh for five real minutes, except for a client that already has it.
-    let alice = &company.staff.alice;
+    // Through nginx, the ETag would always come from another node, which can run another release.
+    let alice = company.cluster.nodes[0].client(company.staff.alice.token());
     wait_until("the mirror knows the newest public version", async || {
         let known = alice.get(&index).await.expect_ok("the mirror");
         let headers = [("if-none-match", known.header("etag").expect("an ETag"))];

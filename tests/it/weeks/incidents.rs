@@ -68,7 +68,8 @@ pub(super) async fn find_malware_in_yesterdays_build(company: &mut Company) {
     company.world.report_malware(ADVISORY, DEPENDENCY, &version_of(yesterday));
     company.go_to(NOON_HOUR).await;
 
-    for node in company.at_each_node(&company.staff.alice) {
+    // If Alice still got the malware today, the recall would also list today's build.
+    for node in company.cluster.admins() {
         for path in public_paths(yesterday) {
             let what = format!("{path} is refused");
             wait_until(&what, async || node.get(&path).await.status == 403).await;
