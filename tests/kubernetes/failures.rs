@@ -151,7 +151,10 @@ scenario!(
     }
 );
 async fn a_node_with_a_hung_volume_steps_aside_without_a_restart(release: &Release) {
-    release.install("").await;
+    // With the default interval, the hang could end before the next liveness probe.
+    release
+        .install("--set probes.liveness.periodSeconds=2,probes.liveness.failureThreshold=30")
+        .await;
     let before = release.pods().await;
     let leader = release.leader().await;
     let process = process_in(&leader).await;
