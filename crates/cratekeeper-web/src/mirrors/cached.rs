@@ -18,8 +18,7 @@ pub(super) async fn used_last(
     upstream: Option<&str>,
     limit: usize,
 ) -> Result<CachedPackages, ApiError> {
-    let first =
-        list(visit, upstream, &Format::ALL, "", CachedPackageOrder::Used, limit, true).await?;
+    let first = list(visit, query(upstream, "", limit), &Format::ALL, true).await?;
     Ok(CachedPackages { has_more: false, ..first })
 }
 
@@ -34,7 +33,7 @@ pub(crate) async fn used_last_in(
 ) -> Result<CachedPackages, ApiError> {
     let mut with_pages = formats.to_vec();
     with_pages.retain(|format| !format.facts().mirrors_paths);
-    list(visit, None, &with_pages, search, CachedPackageOrder::Used, limit, needs_sizes).await
+    list(visit, query(None, search, limit), &with_pages, needs_sizes).await
 }
 
 /// Returns the packages that the address asks for.
@@ -47,25 +46,27 @@ pub(super) async fn search(
         Some("size") => CachedPackageOrder::Size,
         _ => CachedPackageOrder::Used,
     };
-    let text = limit_query(&typed);
-    list(visit, upstream, &Format::ALL, text, order, LISTED_MAX, true).await
+    let matching = query(upstream, limit_query(&typed), LISTED_MAX);
+    list(visit, CachedPackageQuery { sort: Some(order), ..matching }, &Format::ALL, true).await
+}
+
+fn query(upstream: Option<&str>, search: &str, limit: usize) -> CachedPackageQuery {
+    CachedPackageQuery {
+        upstream: upstream.map(str::to_owned),
+        q: Some(search.to_owned()),
+        sort: Some(CachedPackageOrder::Used),
+        limit: Some(limit),
+    }
 }
 
 async fn list(
     visit: &Visit,
-    upstream: Option<&str>,
+    query: CachedPackageQuery,
     formats: &[Format],
-    search: &str,
-    order: CachedPackageOrder,
-    limit: usize,
     needs_sizes: bool,
 ) -> Result<CachedPackages, ApiError> {
-    let query = CachedPackageQuery {
-        upstream: upstream.map(str::to_owned),
-        q: Some(search.to_owned()),
-        sort: Some(order),
-        limit: Some(limit),
-    };
+    let search = query.q.clone().unwrap_or_default();
+    let is_by_size = query.sort == Some(CachedPackageOrder::Size);
     let found =
         cached_packages(&visit.app, visit.visibility(), query, formats, needs_sizes).await?;
 
@@ -81,8 +82,8 @@ async fn list(
     Ok(CachedPackages {
         rows: rows.collect(),
         total: found.total,
-        search: search.to_owned(),
-        is_by_size: order == CachedPackageOrder::Size,
+        search,
+        is_by_size,
         has_more: found.more,
         is_incomplete: !found.complete,
     })
