@@ -54,6 +54,7 @@ pub(super) fn nightlies(day: u8) -> Vec<Nightly> {
 pub(super) async fn build_and_publish(company: &mut Company) {
     let (day, alice) = (company.today, &company.staff.alice);
     let project = build_with_cargo(company).await;
+    let mut files = download(company, public_paths(day)).await;
 
     let (before, image) = (objects(company).await, small_image(day.into()));
     for Nightly { id, version, .. } in nightlies(day) {
@@ -72,12 +73,20 @@ pub(super) async fn build_and_publish(company: &mut Company) {
     fs::write(&file, sbom.to_string()).expect("it is writable");
     company.cli(&format!("sbom upload {KIT}@{}", prerelease("npm", day))).arg(file).ok().await;
 
+    files.extend(download(company, nightlies(day).into_iter().map(|it| it.path)).await);
+    company.builds.insert(day, Build { project, files, image, objects: added });
+}
+
+async fn download(
+    company: &Company,
+    paths: impl IntoIterator<Item = String>,
+) -> Vec<(String, Bytes)> {
     let mut files = Vec::new();
-    for path in nightlies(day).into_iter().map(|it| it.path).chain(public_paths(day)) {
-        let content = alice.get(&path).await.expect_ok("today's build").body;
+    for path in paths {
+        let content = company.staff.alice.get(&path).await.expect_ok("today's build").body;
         files.push((path, content));
     }
-    company.builds.insert(day, Build { project, files, image, objects: added });
+    files
 }
 
 /// Returns all objects in the bucket that garbage collection may delete.
