@@ -57,6 +57,9 @@ impl Company {
     /// Goes to a later hour of today, and waits until the leader has backed up everything before it.
     pub(super) async fn wait_for_backup_at(&self, hour: i64) {
         let (sequence, _) = self.cluster.wait_converged().await;
+        // After a jump, all nodes write at once, and Garage can lose a write that was already visible.
+        // Its node repeats it after the next jump. If that were tomorrow, retention would wait a day longer.
+        self.go_to(hour - 1).await;
         self.go_to(hour).await;
 
         let show = format!("backup show {BACKUPS} --output json --config");
