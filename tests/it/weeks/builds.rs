@@ -12,9 +12,9 @@ use cratekeeper_tests::{
 };
 use reqwest::Method;
 
-use super::DELIVERY;
 use super::company::{Company, REPLICA};
 use super::world::{DEPENDENCY, public_paths, version_of};
+use super::{DELIVERY, MALWARE};
 
 pub(super) const CRATE: &str = "anvils";
 pub(super) const IMAGE: &str = "image:acme/kit";
@@ -55,6 +55,14 @@ pub(super) async fn build_and_publish(company: &mut Company) {
     let (day, alice) = (company.today, &company.staff.alice);
     let project = build_with_cargo(company).await;
     let mut files = download(company, public_paths(day)).await;
+    if day + 1 == MALWARE {
+        // The recall needs these downloads, and Garage can lose one node's record of them after a jump of the clocks.
+        for node in company.at_each_node(alice) {
+            for path in public_paths(day) {
+                node.get(&path).await.expect_status(200);
+            }
+        }
+    }
 
     let (before, image) = (objects(company).await, small_image(day.into()));
     for Nightly { id, version, .. } in nightlies(day) {
