@@ -57,7 +57,7 @@ impl S3Server {
         std::env::var("CRATEKEEPER_S3").ok().filter(|name| !name.is_empty())
     }
 
-    /// Starts a server for nodes whose clocks jump by days. It is never garage, which would reject their requests.
+    /// Starts the server of this package, for nodes whose clocks jump by days. It does not check the time of a request.
     pub async fn accepting_any_time(scratch: &Scratch) -> S3Server {
         S3Server::in_dialect(scratch, &["--any-time"]).await
     }
