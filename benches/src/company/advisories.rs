@@ -24,7 +24,7 @@ pub(super) fn write_advisories(directory: &Path, catalog: Catalog) -> anyhow::Re
         let mut archive = ZipArchiveWriter::new(Vec::new());
         for (nth, package) in catalog.packages(ecosystem).step_by(PACKAGES_PER_ADVISORY).enumerate()
         {
-            let id = format!("GHSA-{osv_name}-{nth}");
+            let id = format!("GHSA-{}-{nth}", osv_name.replace('.', "-"));
             let range =
                 json!({"type": "ECOSYSTEM", "events": [{"introduced": "0"}, {"fixed": "0.9.0"}]});
             let report = json!({
