@@ -3,15 +3,21 @@
 use std::collections::{BTreeSet, HashMap};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
+use std::time::Duration;
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{Event, Format, PackageId, StreamId, Visibility};
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use crate::releases::needs::needs_of_newest;
 
 /// Maximum number of events, and of packages, that one question reads. After a start, a large registry needs many such steps.
 const STEP_MAX: usize = 500;
+/// A step ends early after this time, because other pages wait for the lock, each with a permit of the pool that all pages share.
+const STEP_TIME_MAX: Duration = Duration::from_millis(100);
+/// Number of packages that even a slow step reads, so that a busy node keeps up with changes.
+const STEP_MIN: usize = 32;
 
 #[derive(Default)]
 pub struct KnownNeeds(Mutex<Index>);
@@ -87,7 +93,9 @@ impl Index {
             None if self.list(cluster, newest)? => true,
             None => return Ok(Progress::Blocked),
         };
-        for _ in 0..STEP_MAX {
+        let started = Instant::now();
+        for _ in (0..STEP_MAX).take_while(|it| *it < STEP_MIN || started.elapsed() < STEP_TIME_MAX)
+        {
             let Some(id) = self.unread.first().cloned() else {
                 break;
             };
