@@ -115,13 +115,14 @@ pub(crate) async fn leave_a_tail(
     entries: usize,
 ) {
     let others: Vec<usize> = (0..3).filter(|place| *place != leader).collect();
+    // Without the others, the leader accepts entries only for an election timeout, and reading its metrics can take longer.
+    let before = last_log(cluster, leader).await;
     // Kill the processes instead of pausing them. A paused process would read the entries from its connections when it resumes.
     for place in &others {
         cluster.nodes[*place].kill();
     }
-    let before = last_log(cluster, leader).await;
     let mut asking = Vec::new();
-    // Some publishes share one log entry and wait, so send more than `entries`.
+    // Publishes in the same lane wait for each other, so send more than `entries`.
     for number in 0..2 * entries {
         let client = cluster.nodes[leader].client(publisher.token());
         let package = Package::new(&format!("unheard-{number}"), "1.0.0");

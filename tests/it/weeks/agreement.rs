@@ -55,7 +55,7 @@ async fn agree_on_versions(company: &Company) {
         assert_eq!(lines.contains("usable"), !is_removed, "{version} in {shown}");
         if let State::Marked(date) = state {
             assert!(row.contains("will be deleted"), "{row}");
-            assert!(lines.contains(&date), "{version} goes on {date}: {shown}");
+            assert!(lines.contains(&date), "{version} expires on {date}: {shown}");
         }
     }
 }
