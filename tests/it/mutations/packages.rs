@@ -62,7 +62,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     Detector {
         name: "a machine that is lost with all its packages",
         scenario: |stage| lost_machine(stage).boxed_local(),
-        mutations: &[("new-packages-not-backed-up", "missing from the store")],
+        mutations: &[("new-packages-not-backed-up", "missing, also from the backup")],
     },
 ];
 
