@@ -4,7 +4,7 @@ use cratekeeper_tests::{avoid_midnight, npm_tarball_path, small_image};
 use serde_json::json;
 
 use super::calendar::Calendar;
-use super::{Company, Services, listed, recall, warnings};
+use super::{Company, Services, listed, recall, recall_with_all_nodes, warnings};
 
 const DEBUG: &str = "npm/debug@4.4.2";
 
@@ -35,6 +35,27 @@ async fn a_crash_causes_a_warning_and_a_stop_does_not() {
     let both = [listed(&answer, "releases"), listed(&answer, "unknown")].concat();
     assert_eq!(both.len(), 1, "{answer}");
     assert!(both[0].starts_with("image:shop/web 2 "), "{answer}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_release_is_named_if_another_node_reports_a_later_download_first() {
+    avoid_midnight().await;
+    let services = Services::start().await;
+    let company = Company::with(services.setup(3).start().await, services).await;
+    let (cluster, debug) = (&company.cluster, company.public("debug", "4.4.2"));
+    let leader = cluster.leader().await;
+    let (admin, slow) = (cluster.admin_at(leader), &cluster.nodes[(leader + 1) % 3]);
+    let (job, path) = (company.job("gitlab:shop/web"), npm_tarball_path(&debug));
+
+    slow.client(job.token()).get(&path).await.expect_ok(&path);
+    slow.process().signal("STOP");
+    admin.with_token(job.token()).image("shop/web").push("1", &small_image(1)).await;
+    admin.get(&path).await.expect_ok(&path);
+    admin.recorded("public_file_used", 1).await;
+    slow.process().signal("CONT");
+
+    let answer = recall_with_all_nodes(&admin, DEBUG).await;
+    assert_eq!(listed(&answer, "releases"), ["image:shop/web 1 same_day"], "{answer}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -141,18 +141,15 @@ fn add_uses(target: &mut Target, recorded: &PublicPackage) {
     let is_part = |it: &&PublicFile| target.includes(&it.version) || target.includes(&it.name);
     let files: Vec<&PublicFile> = all.filter(is_part).collect();
     target.uses_ms = files.iter().map(|file| file.first_used_ms).collect();
-    let firsts = files.into_iter().map(first_download);
-    target.first = firsts.min_by_key(|it| it.time_ms.saturating_sub(it.lag_ms));
+    target.first = files.into_iter().map(first_download).min();
 }
 
-/// The event follows the download by some seconds, but the object was created before it.
+/// The object is closer to the download than the event is. But another node may have served the file earlier, and reported that later.
 fn first_download(file: &PublicFile) -> FirstDownload {
     let shortly_before = file.first_used_ms.saturating_sub(FETCH_MS_MAX)..=file.first_used_ms;
     let created_ms = file.object.map(|object| object.created_ms());
-    match created_ms.filter(|ms| shortly_before.contains(ms)) {
-        Some(time_ms) => FirstDownload { time_ms, lag_ms: 0 },
-        None => FirstDownload { time_ms: file.first_used_ms, lag_ms: LAG_MS },
-    }
+    let time_ms = created_ms.filter(|ms| shortly_before.contains(ms)).unwrap_or(file.first_used_ms);
+    FirstDownload { time_ms, lag_ms: LAG_MS }
 }
 
 /// Returns the last reports about a package, newest first.
