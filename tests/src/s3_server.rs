@@ -57,6 +57,11 @@ impl S3Server {
         std::env::var("CRATEKEEPER_S3").ok().filter(|name| !name.is_empty())
     }
 
+    /// Starts the server of this package, which keeps each object as a file in [`S3Server::data`].
+    pub async fn with_plain_files(scratch: &Scratch) -> S3Server {
+        S3Server::in_dialect(scratch, &[]).await
+    }
+
     /// Starts the server of this package, for nodes whose clocks jump by days. It does not check the time of a request.
     pub async fn accepting_any_time(scratch: &Scratch) -> S3Server {
         S3Server::in_dialect(scratch, &["--any-time"]).await
