@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use cratekeeper_tests::{
     BASE_IMAGE, Cargo, Client, Compose, Container, Containers, IMAGE, Namespace, Process, Scratch,
-    cratekeeper, figure, garage_binary, haproxy, interpolate, wait_until, workspace,
+    cratekeeper, figure, haproxy, installed_tool, interpolate, wait_until, workspace,
 };
 
 use crate::reads::Reads;
@@ -161,7 +161,8 @@ impl Project {
             containers.names.set(&spec.hostname, container.address());
             container
         };
-        let program = format!("{}:/garage:ro", garage_binary().display());
+        let program = installed_tool("garage-debug").expect("scripts/setup has built Garage");
+        let program = format!("{}:/garage:ro", program.display());
         let mut garage = start("garage", &[program]);
         wait_healthy(&compose, "garage", &mut garage).await;
         let mut nodes = BTreeMap::new();

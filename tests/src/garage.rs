@@ -72,7 +72,7 @@ fn field(text: &str, name: &str) -> String {
 }
 
 /// The path at which `scripts/setup` installs garage.
-pub fn binary() -> PathBuf {
+pub(crate) fn binary() -> PathBuf {
     let binary = tool("garage");
     assert!(binary.exists(), "{} is missing: run scripts/setup", binary.display());
     binary

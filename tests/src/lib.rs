@@ -104,7 +104,6 @@ pub use example_provider::ExampleProvider;
 pub use fake_upstream::{Content, FakeUpstream, UpstreamFault, UpstreamRequest};
 pub use file_server::FileServer;
 pub use file_upstream::FileUpstream;
-pub use garage::binary as garage_binary;
 pub use gem_upstream::{Gem, GemUpstream};
 pub use go_upstream::{GoUpstream, go_sum};
 pub use ground::{FAULT_LOG_LEVEL, Ground};

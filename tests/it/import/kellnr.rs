@@ -14,7 +14,7 @@ const TOKEN: &str = "importedimportedimportedimported";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_real_kellnr_is_imported_completely() {
-    let Some(program) = installed_tool("kellnr") else {
+    let Some(program) = installed_tool("kellnr-debug") else {
         figure("import from Kellnr", "skipped: it is not installed");
         return;
     };
