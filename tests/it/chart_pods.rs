@@ -228,7 +228,7 @@ async fn the_backup_job_uses_the_store_of_the_nodes() {
         return;
     };
     let scratch = Scratch::new();
-    let s3 = S3Server::with_plain_files(&scratch).await;
+    let s3 = S3Server::with_objects_as_files(&scratch).await;
     let cluster = Setup::nodes(1).store(s3.store()).start_in(scratch).await;
     let values = [
         "backup.to=s3://crates/saved".to_owned(),

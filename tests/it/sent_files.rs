@@ -24,7 +24,7 @@ const ARRIVING_BYTES: usize = 1_200_000;
 #[tokio::test(flavor = "multi_thread")]
 async fn no_download_ends_with_wrong_bytes_and_success() {
     let (upstreams, scratch) = (Upstreams::start().await, Scratch::new());
-    let s3 = S3Server::with_plain_files(&scratch).await;
+    let s3 = S3Server::with_objects_as_files(&scratch).await;
     let mut cluster = upstreams.setup(2).store(s3.store()).start_in(scratch).await;
     // The first node has intact copies, while the second one reads the bucket.
     cluster.nodes[1].set("cache.bytes_max", 0);

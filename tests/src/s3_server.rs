@@ -58,7 +58,7 @@ impl S3Server {
     }
 
     /// Starts the server of this package, which keeps each object as a file in [`S3Server::data`].
-    pub async fn with_plain_files(scratch: &Scratch) -> S3Server {
+    pub async fn with_objects_as_files(scratch: &Scratch) -> S3Server {
         S3Server::in_dialect(scratch, &[]).await
     }
 
