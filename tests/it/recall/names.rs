@@ -1,8 +1,11 @@
 //! A recall finds a version under all its spellings, and warns if the records may have it under another name.
 
+use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_tests::{
-    NpmPackage, Package, PypiUpstream, Upstream, Wheel, mirrored_crate_path, small_image,
+    MavenUpstream, NpmPackage, Package, PypiUpstream, Upstream, Wheel, avoid_midnight,
+    mirrored_crate_path, small_image,
 };
+use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::withdrawal::{recall_at, run};
@@ -142,4 +145,28 @@ async fn other_names_of_a_version_cause_a_warning() {
     assert_eq!(unmoved["warnings"], json!([]));
     let text = as_own["versions"][0]["text"].to_string();
     assert!(text.contains("from elsewhere"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn forgotten_builds_of_a_snapshot_count_without_a_hyphen_too() {
+    avoid_midnight().await;
+    let services = Services::start().await;
+    let company = Company::with(services.setup(1).start().await, services).await;
+    let (admin, job) = (company.cluster.admin(), company.job("gitlab:shop/web"));
+    let deploy = async |build: usize| {
+        let path = format!("/maven/com/acme/kit/1.0.SNAPSHOT/kit-1.0.20261222.101500-{build}.pom");
+        let pom = MavenUpstream::pom("com.acme:kit:1.0.SNAPSHOT", &[]);
+        admin.send(Method::PUT, &path, Some(pom.into())).await.expect_success();
+        path
+    };
+
+    job.get(&deploy(1).await).await.expect_success();
+    job.image("shop/web").push("1", &small_image(1)).await;
+    for build in 2..=SNAPSHOT_BUILDS_MAX + 1 {
+        deploy(build).await;
+    }
+
+    let answer = recall(&admin, "maven:com.acme:kit@1.0.SNAPSHOT").await;
+    let expected = ["image:shop/web 1 same_day", "maven:com.acme:kit 1.0.SNAPSHOT recalled"];
+    assert_eq!(listed(&answer, "releases"), expected, "{answer}");
 }

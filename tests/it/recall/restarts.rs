@@ -1,4 +1,4 @@
-//! A node that stops loses no download. One that crashes does, however soon it returns.
+//! A node that stops or pauses loses no download. One that crashes does, however soon it returns.
 
 use cratekeeper_tests::{avoid_midnight, npm_tarball_path, small_image};
 use serde_json::json;

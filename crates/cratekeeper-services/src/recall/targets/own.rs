@@ -36,7 +36,7 @@ pub(super) fn find(
         match (asked, id.image()) {
             (None, _) => target.exists(None, package.created_at_ms),
             (Some(typed), Some(image)) => add_image(cluster, &image, typed, &package, &mut target)?,
-            (Some(typed), None) => add_version(typed, &package, &mut target),
+            (Some(typed), None) => add_version(id, typed, &package, &mut target),
         }
         Ok(target)
     };
@@ -47,7 +47,7 @@ fn unknown(id: &PackageId, asked: &VersionFilter) -> Target {
     Target { is_own: true, versions: Some(Vec::new()), ..Target::new(id, id.format(), asked) }
 }
 
-fn add_version(typed: &str, package: &Package, target: &mut Target) {
+fn add_version(id: &PackageId, typed: &str, package: &Package, target: &mut Target) {
     let is_meant = meant_by(target.format, typed);
     let equal = Vec::from_iter(package.versions.iter().filter(|it| is_meant(it.0)));
     if equal.is_empty() {
@@ -61,7 +61,7 @@ fn add_version(typed: &str, package: &Package, target: &mut Target) {
     let published_ms = files.map(|file| file.published_at_ms).min();
     let spellings = equal.iter().map(|(version, _)| (*version).clone());
     // Old builds of a snapshot are no longer among its files.
-    let first_ms = published_ms.filter(|_| !typed.ends_with("-SNAPSHOT"));
+    let first_ms = published_ms.filter(|_| !equal.iter().any(|it| id.is_snapshot(it.0)));
     let since_ms = first_ms.unwrap_or(package.created_at_ms);
     target.exists(Some(spellings.collect()), since_ms);
 }

@@ -144,7 +144,7 @@ fn add_uses(target: &mut Target, recorded: &PublicPackage) {
     target.first = files.into_iter().map(first_download).min();
 }
 
-/// The object is closer to the download than the event is. But another node may have served the file earlier, and reported that later.
+/// The object is older than the event. A client can still have got the file earlier, from this node or from one that reported it later.
 fn first_download(file: &PublicFile) -> FirstDownload {
     let shortly_before = file.first_used_ms.saturating_sub(FETCH_MS_MAX)..=file.first_used_ms;
     let created_ms = file.object.map(|object| object.created_ms());
