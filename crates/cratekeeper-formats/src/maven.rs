@@ -22,3 +22,4 @@ pub mod upload;
 pub use completed::{could_choose, is_completed_by};
 pub use dependency::dependency_elements;
 pub(crate) use needs::needs;
+pub use requirements::folder_of;

@@ -185,7 +185,7 @@ mod tests {
             (Format::Pypi, "1.10 1.9 2.0.dev1 1.10.post1", "1.10.post1"),
             (Format::Gem, "1.10-java 1.10 2.0.rc1 1.9", "1.10"),
             (Format::Maven, "2-rc1 1.1-jre 3-SNAPSHOT main", "1.1-jre"),
-            (Format::Maven, "1.0 1.1-my-branch-SNAPSHOT", "1.0"),
+            (Format::Maven, "1.0 1.1-my-branch-SNAPSHOT 1.2.BUILD.SNAPSHOT", "1.0"),
             (Format::File, "v1.9 1.10 4821907 4+a 5-rc1 main", "1.10"),
             (Format::Go, "v1.10.0 v1.9.0 v1.11.0-rc.1", "v1.10.0"),
         ] {

@@ -28,7 +28,7 @@ pub(crate) fn is_range(text: &str) -> bool {
 }
 
 /// Returns `1.0-SNAPSHOT` for `1.0-20261222.101500-3`, and all other versions as they are.
-pub(crate) fn folder_of(version: &str) -> Cow<'_, str> {
+pub fn folder_of(version: &str) -> Cow<'_, str> {
     let mut parts = version.rsplitn(3, '-').skip(1);
     match (parts.next(), parts.next()) {
         (Some(time), Some(base)) if is_time(time) => format!("{base}-{UNNAMED_BUILD}").into(),

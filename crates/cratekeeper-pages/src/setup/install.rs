@@ -125,7 +125,7 @@ impl Install<'_> {
             (Install::Crate { .. }, _) => true,
             (Install::Image { artifact_type, .. }, _) => is_runnable(*artifact_type),
             // A Maven snapshot also needs a repository in the project.
-            (Install::Package { version, .. }, _) if version.ends_with("SNAPSHOT") => false,
+            (Install::Package { id, version, .. }, _) if id.is_snapshot(version) => false,
             (_, format @ (Format::Npm | Format::Pypi | Format::Maven)) => {
                 frame.serves_public(format)
             }

@@ -204,6 +204,15 @@ fn maven_gets_everything_from_here_if_it_can() {
 }
 
 #[test]
+fn only_maven_snapshots_need_more_than_the_setup_command() {
+    let frame = Frame { public_formats: &[Format::Maven, Format::Npm], ..Frame::EXAMPLE };
+    for (id, is_enough) in [("maven:com.acme:kit", false), ("npm:@acme/kit", true)] {
+        let all = texts(card(&all_formats(), &frame, id, "1.0.0-SNAPSHOT"));
+        assert_eq!(all[0].ends_with("cratekeeper setup"), is_enough, "{all:?}");
+    }
+}
+
+#[test]
 fn each_kind_of_artifact_has_its_client() {
     let pull = |tag, artifact_type| {
         let wanted =

@@ -13,6 +13,7 @@ use cratekeeper_domain::{
     Ecosystem, FirstDownload, Format, MavenOrder, PackageId, Verdict, names_version,
     split_at_upstream,
 };
+use cratekeeper_formats::maven::folder_of;
 use futures::future::join_all;
 use public::Document;
 use tokio::time::Instant;
@@ -81,10 +82,11 @@ pub(super) enum Presence {
 pub(super) struct Targets(pub(super) Vec<Target>);
 
 /// Returns a test for the versions that a text means. As in advisories, `2.0` also means `2.0.0` and `2.0+cpu` for Python, `2.0-java` for a gem,
-/// and `2.0.Final` for Maven.
+/// and `2.0.Final` for Maven. A snapshot matches each of its builds, but two builds do not match each other.
 pub(super) fn meant_by(format: Format, typed: &str) -> impl Fn(&str) -> bool {
     let order = (format == Format::Maven).then(|| MavenOrder::of(typed));
     move |version| match (&order, version.split_once('+')) {
+        (Some(_), _) if folder_of(typed) == version || folder_of(version) == typed => true,
         (Some(order), _) => *order == MavenOrder::of(version),
         (None, Some((public, _)))
             if format == Format::Pypi && names_version(format, typed, public) =>
@@ -226,4 +228,23 @@ fn find_versions(
     let mut seen = BTreeSet::new();
     found.retain(|it| it.versions == Some(Vec::new()) || seen.insert(it.versions.clone()));
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_snapshot_matches_only_its_own_builds() {
+        let build = "1.0-20261222.101500-3";
+        for (other, matches) in [
+            ("1.0-SNAPSHOT", true),
+            ("1.1-SNAPSHOT", false),
+            ("1.0", false),
+            ("1.0-20261222.101500-4", false),
+        ] {
+            assert_eq!(meant_by(Format::Maven, build)(other), matches, "{other}");
+            assert_eq!(meant_by(Format::Maven, other)(build), matches, "{other}");
+        }
+    }
 }
