@@ -173,7 +173,7 @@ async fn forgotten_builds_of_a_snapshot_count_without_a_hyphen_too() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_timestamped_build_means_its_snapshot() {
-    let cluster = Setup::nodes(1).start().await;
+    let cluster = Setup::nodes(1).set("packages.formats", vec!["maven"]).start().await;
     let admin = cluster.admin();
     let path = "/maven/com/acme/kit/1.0-SNAPSHOT/kit-1.0-20261222.101500-3.pom";
     let pom = MavenUpstream::pom("com.acme:kit:1.0-SNAPSHOT", &[]);
