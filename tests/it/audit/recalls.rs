@@ -3,9 +3,10 @@
 use std::fs;
 
 use cratekeeper_tests::{
-    Client, ImageContent, OsvDatabase, OsvReport, Setup, Visitor, cyclonedx, objects_in,
-    small_image, wait_for, wait_until,
+    Client, ImageContent, MavenUpstream, OsvDatabase, OsvReport, Setup, Visitor, cyclonedx,
+    objects_in, small_image, wait_for, wait_until,
 };
+use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{Registry, settled_audit};
@@ -142,4 +143,23 @@ async fn a_recall_names_what_it_lacks_and_nothing_hidden() {
         warnings(&recall(&admin, CVE).await, "unread_lists").contains("not read 1 SBOM,")
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_timestamped_build_means_its_whole_snapshot() {
+    let registry = Registry::start(1).await;
+    let admin = registry.cluster.admin();
+    registry.push("shop/web", "1", &small_image(1)).await;
+    let list = cyclonedx(&["pkg:maven/com.acme/kit@1.0-20261223.090000-4"]);
+    registry.upload("image:shop/web@1", &list).await;
+
+    let path = "/maven/com/acme/kit/1.0-SNAPSHOT/kit-1.0-20261222.101500-3.pom";
+    let pom = MavenUpstream::pom("com.acme:kit:1.0-SNAPSHOT", &[]);
+    admin.send(Method::PUT, path, Some(pom.into())).await.expect_success();
+
+    let answer = ask(&admin, "maven:com.acme:kit@1.0-20261222.101500-3").await;
+    let expected = ["image:shop/web 1 listed", "maven:com.acme:kit 1.0-SNAPSHOT recalled"];
+    assert_eq!(listed(&answer, "releases"), expected, "{answer}");
+    let sentences = "1.0-SNAPSHOT was published here. This answer is about all its builds.";
+    assert!(answer["versions"][0]["text"].to_string().contains(sentences), "{answer}");
 }

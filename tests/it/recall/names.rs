@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_tests::{
-    MavenUpstream, NpmPackage, Package, PypiUpstream, Setup, Upstream, Wheel, avoid_midnight,
+    MavenUpstream, NpmPackage, Package, PypiUpstream, Upstream, Wheel, avoid_midnight,
     mirrored_crate_path, small_image,
 };
 use reqwest::Method;
@@ -168,18 +168,5 @@ async fn forgotten_builds_of_a_snapshot_count_without_a_hyphen_too() {
 
     let answer = recall(&admin, "maven:com.acme:kit@1.0.SNAPSHOT").await;
     let expected = ["image:shop/web 1 same_day", "maven:com.acme:kit 1.0.SNAPSHOT recalled"];
-    assert_eq!(listed(&answer, "releases"), expected, "{answer}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_timestamped_build_means_its_snapshot() {
-    let cluster = Setup::nodes(1).set("packages.formats", vec!["maven"]).start().await;
-    let admin = cluster.admin();
-    let path = "/maven/com/acme/kit/1.0-SNAPSHOT/kit-1.0-20261222.101500-3.pom";
-    let pom = MavenUpstream::pom("com.acme:kit:1.0-SNAPSHOT", &[]);
-    admin.send(Method::PUT, path, Some(pom.into())).await.expect_success();
-
-    let answer = recall(&admin, "maven:com.acme:kit@1.0-20261222.101500-3").await;
-    let expected = ["maven:com.acme:kit 1.0-SNAPSHOT recalled"];
     assert_eq!(listed(&answer, "releases"), expected, "{answer}");
 }

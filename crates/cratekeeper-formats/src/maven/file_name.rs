@@ -88,6 +88,12 @@ fn split_build(text: &str) -> Option<(&str, &str)> {
     (is_time(&text[..15]) && digits > 0).then(|| text.split_at(16 + digits))
 }
 
+/// Returns `1.0-` for `1.0-20261222.101500-3`.
+pub(super) fn without_build(version: &str) -> Option<&str> {
+    let (base, build) = version.split_at_checked(version.rfind('-')?.checked_sub(15)?)?;
+    split_build(build)?.1.is_empty().then_some(base)
+}
+
 /// Splits `sources.jar`. Classifiers can contain dots, as in `scala2.13.jar`, and extensions, too, as in `linux.tar.gz.asc`.
 fn split_extension(text: &str) -> Option<(&str, &str)> {
     let mut at = text.rfind('.')?;

@@ -8,7 +8,7 @@ use serde_json::Value;
 use xmlparser::{ElementEnd, Token, Tokenizer};
 
 use super::completion::is_completion;
-use super::file_name::is_time;
+use super::file_name::without_build;
 use super::pom::unescaped;
 use crate::requirements::{Role, Statements, UNCLEAR};
 
@@ -29,11 +29,7 @@ pub(crate) fn is_range(text: &str) -> bool {
 
 /// Returns `1.0-SNAPSHOT` for `1.0-20261222.101500-3`, and all other versions as they are.
 pub fn folder_of(version: &str) -> Cow<'_, str> {
-    let mut parts = version.rsplitn(3, '-').skip(1);
-    match (parts.next(), parts.next()) {
-        (Some(time), Some(base)) if is_time(time) => format!("{base}-{UNNAMED_BUILD}").into(),
-        _ => version.into(),
-    }
+    without_build(version).map_or(version.into(), |base| format!("{base}{UNNAMED_BUILD}").into())
 }
 
 /// Returns the files that describe a version.

@@ -236,15 +236,18 @@ mod tests {
 
     #[test]
     fn a_snapshot_matches_only_its_own_builds() {
-        let build = "1.0-20261222.101500-3";
-        for (other, matches) in [
-            ("1.0-SNAPSHOT", true),
-            ("1.1-SNAPSHOT", false),
-            ("1.0", false),
-            ("1.0-20261222.101500-4", false),
+        for (build, other, matches) in [
+            ("1.0-20261222.101500-3", "1.0-SNAPSHOT", true),
+            ("1.0.20261222.101500-3", "1.0.SNAPSHOT", true),
+            ("20261222.101500-3", "SNAPSHOT", true),
+            ("1.0-20261222.101500-3", "1.1-SNAPSHOT", false),
+            ("1.0-20261222.101500-3", "1.0", false),
+            ("1.0-20261222.101500-3", "1.0-20261222.101500-4", false),
+            ("1.0-20261222.101500-3abc", "1.0-SNAPSHOT", false),
+            ("1.0-é0261222.101500-3", "1.0-SNAPSHOT", false),
         ] {
-            assert_eq!(meant_by(Format::Maven, build)(other), matches, "{other}");
-            assert_eq!(meant_by(Format::Maven, other)(build), matches, "{other}");
+            assert_eq!(meant_by(Format::Maven, build)(other), matches, "{build} {other}");
+            assert_eq!(meant_by(Format::Maven, other)(build), matches, "{other} {build}");
         }
     }
 }

@@ -7,6 +7,7 @@ use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
     ContentDigest, FirstDownload, Format, ImageName, Package, PackageId, StreamId, Tag,
 };
+use cratekeeper_formats::maven::folder_of;
 
 use super::{Target, Targets, meant_by};
 use crate::app::App;
@@ -60,9 +61,14 @@ fn add_version(id: &PackageId, typed: &str, package: &Package, target: &mut Targ
     let files = equal.iter().flat_map(|(_, known)| known.files.values());
     let published_ms = files.map(|file| file.published_at_ms).min();
     let spellings = equal.iter().map(|(version, _)| (*version).clone());
+
+    let is_snapshot = equal.iter().any(|it| id.is_snapshot(it.0));
+    if is_snapshot {
+        // Download records do not name the build.
+        target.about.version = Some(folder_of(typed).into_owned());
+    }
     // Old builds of a snapshot are no longer among its files.
-    let first_ms = published_ms.filter(|_| !equal.iter().any(|it| id.is_snapshot(it.0)));
-    let since_ms = first_ms.unwrap_or(package.created_at_ms);
+    let since_ms = published_ms.filter(|_| !is_snapshot).unwrap_or(package.created_at_ms);
     target.exists(Some(spellings.collect()), since_ms);
 }
 
