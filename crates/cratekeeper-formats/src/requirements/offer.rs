@@ -13,7 +13,7 @@ use cratekeeper_domain::{Format, PackageId};
 use super::extract::Extract;
 use super::outline::{DISCOURAGED, Outline, PRERELEASE, YANKED};
 use super::statements::Role;
-use crate::maven::requirements::{folder_of, is_plain_version, is_range};
+use crate::maven::requirements::{folder_of, is_plain_version, is_range, pinned_build};
 
 /// Maximum number of comparisons for all requirements on a package. Further ranges are unclear.
 const TESTS_MAX: usize = 4_000_000;
@@ -58,6 +58,7 @@ impl<'a> Offer<'a> {
         if let Some(tagged) = self.package.tags.get(text) {
             return Some(Vec::from_iter(self.package.find(tagged)));
         }
+        let text = pinned_build(text).filter(|_| self.format == Format::Maven).unwrap_or(text);
         let names_one = match self.format {
             Format::Maven if is_range(text) => false,
             Format::Maven if !is_plain_version(text) => return None,
