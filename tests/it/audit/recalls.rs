@@ -163,3 +163,20 @@ async fn a_timestamped_build_means_its_whole_snapshot() {
     let sentences = "1.0-SNAPSHOT was published here. This answer is about all its builds.";
     assert!(answer["versions"][0]["text"].to_string().contains(sentences), "{answer}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_release_with_a_timestamp_is_not_a_snapshot() {
+    let registry = Registry::start(1).await;
+    let admin = registry.cluster.admin();
+    let versions = ["2.0.SNAPSHOT", "2.0.20261222.101500-3"];
+    for version in versions {
+        let path = format!("/maven/com/acme/kit/{version}/kit-{version}.pom");
+        let pom = MavenUpstream::pom(&format!("com.acme:kit:{version}"), &[]);
+        admin.send(Method::PUT, &path, Some(pom.into())).await.expect_success();
+    }
+
+    for version in versions {
+        let releases = named(&admin, &format!("maven:com.acme:kit@{version}")).await;
+        assert_eq!(releases, [format!("maven:com.acme:kit {version} recalled")]);
+    }
+}

@@ -84,10 +84,13 @@ pub(super) struct Targets(pub(super) Vec<Target>);
 /// Returns a test for the versions that a text means. As in advisories, `2.0` also means `2.0.0` and `2.0+cpu` for Python, `2.0-java` for a gem,
 /// and `2.0.Final` for Maven. A snapshot matches each of its builds, but two builds do not match each other.
 pub(super) fn meant_by(format: Format, typed: &str) -> impl Fn(&str) -> bool {
-    let order = (format == Format::Maven).then(|| MavenOrder::of(typed));
-    move |version| match (&order, version.split_once('+')) {
-        (Some(_), _) if folder_of(typed) == version || folder_of(version) == typed => true,
-        (Some(order), _) => *order == MavenOrder::of(version),
+    let with_folder = |text: &str| [text, &folder_of(text)].map(MavenOrder::of);
+    let orders = (format == Format::Maven).then(|| with_folder(typed));
+    move |version| match (&orders, version.split_once('+')) {
+        (Some([order, folder]), _) => {
+            let others = with_folder(version);
+            others.contains(order) || others[0] == *folder
+        }
         (None, Some((public, _)))
             if format == Format::Pypi && names_version(format, typed, public) =>
         {
@@ -238,6 +241,7 @@ mod tests {
     fn a_snapshot_matches_only_its_own_builds() {
         for (build, other, matches) in [
             ("1.0-20261222.101500-3", "1.0-SNAPSHOT", true),
+            ("1.0-20261222.101500-3", "1.0.0-SNAPSHOT", true),
             ("1.0.20261222.101500-3", "1.0.SNAPSHOT", true),
             ("20261222.101500-3", "SNAPSHOT", true),
             ("1.0-20261222.101500-3", "1.1-SNAPSHOT", false),

@@ -50,7 +50,12 @@ fn unknown(id: &PackageId, asked: &VersionFilter) -> Target {
 
 fn add_version(id: &PackageId, typed: &str, package: &Package, target: &mut Target) {
     let is_meant = meant_by(target.format, typed);
-    let equal = Vec::from_iter(package.versions.iter().filter(|it| is_meant(it.0)));
+    let mut equal = Vec::from_iter(package.versions.iter().filter(|it| is_meant(it.0)));
+    // A release can be named like the build of a snapshot.
+    let is_same_kind = |version: &str| id.is_snapshot(version) == id.is_snapshot(typed);
+    if id.is_snapshot(typed) || equal.iter().any(|it| is_same_kind(it.0)) {
+        equal.retain(|it| is_same_kind(it.0));
+    }
     if equal.is_empty() {
         // An audit can show that a client has the package of a stranger with this name.
         if target.format == Format::Npm {
