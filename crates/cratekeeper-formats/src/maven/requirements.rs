@@ -32,7 +32,7 @@ pub fn folder_of(version: &str) -> Cow<'_, str> {
     without_build(version).map_or(version.into(), |base| format!("{base}{UNNAMED_BUILD}").into())
 }
 
-/// Returns the build in `[1.0-20261222.101500-3]`. Maven resolves it although no list of versions has it.
+/// Returns the build in `[1.0-20261222.101500-3]`. Maven 4 resolves it without reading the list of versions.
 pub(crate) fn pinned_build(requirement: &str) -> Option<&str> {
     let version = requirement.strip_prefix('[')?.strip_suffix(']')?.trim();
     (is_plain_version(version) && without_build(version).is_some()).then_some(version)
