@@ -5,7 +5,7 @@ use std::fmt::Display;
 use cratekeeper_api::mirrored::denied_target;
 use cratekeeper_api::{Recall, RecallWarning, RecalledVersion};
 use cratekeeper_domain::words::{counted, plural};
-use cratekeeper_domain::{Finding, Format, Reason, Timestamp, UNNAMED_BUILD};
+use cratekeeper_domain::{Finding, Reason, Timestamp};
 use cratekeeper_downloads::Lack;
 use time::Date;
 
@@ -245,7 +245,7 @@ pub(super) fn about_version(
     }];
     if target.versions.is_none() && about.known {
         sentences.push("This answer is about all its versions.".into());
-    } else if is_published && target.format == Format::Maven && name.ends_with(UNNAMED_BUILD) {
+    } else if is_published && about.version.iter().any(|it| target.format.is_snapshot(it)) {
         sentences.push("This answer is about all its builds.".into());
     }
     if let Some(rule) = &about.rule {

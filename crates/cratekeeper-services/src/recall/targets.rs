@@ -84,12 +84,17 @@ pub(super) struct Targets(pub(super) Vec<Target>);
 /// Returns a test for the versions that a text means. As in advisories, `2.0` also means `2.0.0` and `2.0+cpu` for Python, `2.0-java` for a gem,
 /// and `2.0.Final` for Maven. A snapshot matches each of its builds, but two builds do not match each other.
 pub(super) fn meant_by(format: Format, typed: &str) -> impl Fn(&str) -> bool {
-    let with_folder = |text: &str| [text, &folder_of(text)].map(MavenOrder::of);
+    let with_folder = |text: &str| {
+        let folder = folder_of(text);
+        (MavenOrder::of(text), (folder != text).then(|| MavenOrder::of(&folder)))
+    };
     let orders = (format == Format::Maven).then(|| with_folder(typed));
     move |version| match (&orders, version.split_once('+')) {
-        (Some([order, folder]), _) => {
-            let others = with_folder(version);
-            others.contains(order) || others[0] == *folder
+        (Some((order, folder)), _) => {
+            let (other, other_folder) = with_folder(version);
+            *order == other
+                || folder.as_ref() == Some(&other)
+                || other_folder.as_ref() == Some(order)
         }
         (None, Some((public, _)))
             if format == Format::Pypi && names_version(format, typed, public) =>

@@ -11,10 +11,17 @@ use crate::timestamp::Timestamp;
 /// leader chooses its build.
 pub const UNNAMED_BUILD: &str = "SNAPSHOT";
 
-impl PackageId {
+impl Format {
     /// Returns whether this version is a Maven snapshot, which can be published again and again.
+    pub fn is_snapshot(self, version: &str) -> bool {
+        self == Format::Maven && version.ends_with(UNNAMED_BUILD)
+    }
+}
+
+impl PackageId {
+    /// See [`Format::is_snapshot`].
     pub fn is_snapshot(&self, version: &str) -> bool {
-        self.format() == Format::Maven && version.ends_with(UNNAMED_BUILD)
+        self.format().is_snapshot(version)
     }
 }
 

@@ -2,9 +2,9 @@
 
 use std::cmp::Ordering;
 
+use crate::format::Format;
 use crate::format::order::VersionOrder;
 use crate::format::plain::PlainOrder;
-use crate::format::{Format, UNNAMED_BUILD};
 
 pub(crate) struct Candidate {
     pub(crate) text: String,
@@ -33,7 +33,7 @@ impl Candidate {
             return None;
         }
         // Maven sorts `1.1-my-branch-SNAPSHOT` after `1.1`.
-        let is_snapshot = format == Format::Maven && text.ends_with(UNNAMED_BUILD);
+        let is_snapshot = format.is_snapshot(text);
         Some(Candidate {
             text: text.to_owned(),
             epoch: epoch.parse().ok()?,

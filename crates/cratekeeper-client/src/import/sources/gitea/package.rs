@@ -112,7 +112,7 @@ impl Package<'_> {
             Vec::new()
         });
         // A snapshot can get builds for years. They get their own dates with the download.
-        let is_snapshot = self.format == Format::Maven && version.version.ends_with("SNAPSHOT");
+        let is_snapshot = self.format.is_snapshot(&version.version);
         let created = version.created_at.as_deref().filter(|_| !is_snapshot);
         let dated = |row: OldFile| OldFile {
             published_ms: created.and_then(parse_rfc3339),
