@@ -241,8 +241,9 @@ pub(super) struct Cluster {
     /// Minimum time without a heartbeat, in addition to `election_max_ms`, after which a node stands for election, in
     /// milliseconds.
     pub(super) election_min_ms: u64,
-    /// Maximum of that additional time, in milliseconds. A new leader is elected within twice this time.
-    pub(super) election_max_ms: u64,
+    /// Maximum of that additional time, in milliseconds. A new leader is elected within twice this time. Default:
+    /// `election_min_ms` plus 300, but at least 700.
+    pub(super) election_max_ms: Option<u64>,
     /// Number of log entries between snapshots.
     pub(super) snapshot_entries: u64,
     /// Number of log entries to keep that a snapshot already contains, for nodes that were down briefly.
@@ -266,7 +267,7 @@ impl Default for Cluster {
             restore_until: None,
             heartbeat_ms: 150,
             election_min_ms: 400,
-            election_max_ms: 800,
+            election_max_ms: None,
             snapshot_entries: 20_000,
             keep_entries: 10_000,
             feature_level_max: None,

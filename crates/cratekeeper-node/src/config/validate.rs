@@ -137,6 +137,15 @@ mod tests {
     }
 
     #[test]
+    fn the_maximum_election_timeout_follows_the_minimum() {
+        let max = |keys: &[&str]| judged(keys).expect("it is good").raft.election_max.as_millis();
+        assert_eq!(max(&[]), 700);
+        assert_eq!(max(&["cluster.election_min_ms=300"]), 700);
+        assert_eq!(max(&["cluster.election_min_ms=750"]), 1050);
+        assert_eq!(max(&["cluster.election_min_ms=750", "cluster.election_max_ms=800"]), 800);
+    }
+
+    #[test]
     fn the_peer_address_defaults_to_the_host_name() {
         let settings = judged(&["peer.listen=0.0.0.0:7000"]).expect("it is good");
         assert_eq!(settings.peer_address, format!("{}:7000", node::host_name()));

@@ -111,7 +111,10 @@ fn admin_token(cluster: &Cluster) -> anyhow::Result<Option<TokenText>> {
 
 pub(super) fn raft(cluster: &Cluster) -> anyhow::Result<RaftOptions> {
     let heartbeat = at_least_one("cluster.heartbeat_ms", cluster.heartbeat_ms)?;
-    let (min, max) = (cluster.election_min_ms, cluster.election_max_ms);
+    let min = cluster.election_min_ms;
+    // A fixed default would reject configurations that raise only the minimum.
+    let max = cluster.election_max_ms.unwrap_or(min.saturating_add(300).max(700));
+
     let two_heartbeats = heartbeat * 2;
     ensure!(
         min >= two_heartbeats,
