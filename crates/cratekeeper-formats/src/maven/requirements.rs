@@ -32,10 +32,11 @@ pub fn folder_of(version: &str) -> Cow<'_, str> {
     without_build(version).map_or(version.into(), |base| format!("{base}{UNNAMED_BUILD}").into())
 }
 
-/// Returns the build in `[1.0-20261222.101500-3]`. Maven 4 resolves it without reading the list of versions.
-pub(crate) fn pinned_build(requirement: &str) -> Option<&str> {
-    let version = requirement.strip_prefix('[')?.strip_suffix(']')?.trim();
-    (is_plain_version(version) && without_build(version).is_some()).then_some(version)
+/// Returns `1.0` for `[1.0]` and `[1.0,1.0]`. Maven 4 downloads that version without reading the list of versions.
+pub(crate) fn pinned_version(range: &str) -> Option<&str> {
+    let lower = range.strip_prefix('[')?.split([',', ']']).next()?.trim();
+    let upper = range.strip_suffix(']')?.rsplit([',', '[']).next()?.trim();
+    (lower == upper).then_some(lower)
 }
 
 /// Returns the files that describe a version.

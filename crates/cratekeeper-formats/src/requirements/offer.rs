@@ -13,7 +13,7 @@ use cratekeeper_domain::{Format, PackageId};
 use super::extract::Extract;
 use super::outline::{DISCOURAGED, Outline, PRERELEASE, YANKED};
 use super::statements::Role;
-use crate::maven::requirements::{folder_of, is_plain_version, is_range, pinned_build};
+use crate::maven::requirements::{folder_of, is_plain_version, is_range, pinned_version};
 
 /// Maximum number of comparisons for all requirements on a package. Further ranges are unclear.
 const TESTS_MAX: usize = 4_000_000;
@@ -58,7 +58,6 @@ impl<'a> Offer<'a> {
         if let Some(tagged) = self.package.tags.get(text) {
             return Some(Vec::from_iter(self.package.find(tagged)));
         }
-        let text = pinned_build(text).filter(|_| self.format == Format::Maven).unwrap_or(text);
         let names_one = match self.format {
             Format::Maven if is_range(text) => false,
             Format::Maven if !is_plain_version(text) => return None,
@@ -85,7 +84,10 @@ impl<'a> Offer<'a> {
         let latest = tagged.and_then(|it| RankedVersion::parse(self.format, it));
         let preferred = latest.iter().filter(|it| accepted.contain(it));
         let all = chosen.iter().map(|at| &self.ranked[*at].0).chain(preferred);
-        let existing = all.filter_map(|version| self.package.find(version.as_str()));
+        let pin = pinned_version(text).filter(|_| self.format == Format::Maven);
+        let folder = pin.map(folder_of);
+        let names = all.map(RankedVersion::as_str).chain(pin).chain(folder.as_deref());
+        let existing = names.filter_map(|name| self.package.find(name));
         let versions = Vec::from_iter(existing.chain(self.unranked.iter().copied()));
         self.tests_left = self.tests_left.checked_sub(versions.len())?;
         Some(versions)
