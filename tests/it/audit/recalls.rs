@@ -165,18 +165,25 @@ async fn a_timestamped_build_means_its_whole_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_release_with_a_timestamp_is_not_a_snapshot() {
+async fn releases_can_be_named_like_snapshots() {
     let registry = Registry::start(1).await;
     let admin = registry.cluster.admin();
-    let versions = ["2.0.SNAPSHOT", "2.0.20261222.101500-3"];
-    for version in versions {
+    let (dotted, build) = ("2.0.20261222.101500-3", "3.0-20261222.101500-3");
+    for version in ["2.0.SNAPSHOT", dotted, "3.0-SNAPSHOT", build, "4.0-snapshot"] {
         let path = format!("/maven/com/acme/kit/{version}/kit-{version}.pom");
         let pom = MavenUpstream::pom(&format!("com.acme:kit:{version}"), &[]);
         admin.send(Method::PUT, &path, Some(pom.into())).await.expect_success();
     }
 
-    for version in versions {
-        let releases = named(&admin, &format!("maven:com.acme:kit@{version}")).await;
-        assert_eq!(releases, [format!("maven:com.acme:kit {version} recalled")]);
+    for (typed, meant) in [
+        ("2.0.SNAPSHOT", vec!["2.0.SNAPSHOT"]),
+        (dotted, vec![dotted]),
+        (build, vec![build, "3.0-SNAPSHOT"]),
+        ("4.0-SNAPSHOT", vec!["4.0-snapshot"]),
+    ] {
+        let mut releases = named(&admin, &format!("maven:com.acme:kit@{typed}")).await;
+        releases.sort();
+        let expected = meant.iter().map(|it| format!("maven:com.acme:kit {it} recalled"));
+        assert_eq!(releases, Vec::from_iter(expected), "{typed}");
     }
 }

@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
     ContentDigest, FirstDownload, Format, ImageName, Package, PackageId, StreamId, Tag,
+    UNNAMED_BUILD,
 };
 use cratekeeper_formats::maven::folder_of;
 
@@ -51,11 +52,16 @@ fn unknown(id: &PackageId, asked: &VersionFilter) -> Target {
 fn add_version(id: &PackageId, typed: &str, package: &Package, target: &mut Target) {
     let is_meant = meant_by(target.format, typed);
     let mut equal = Vec::from_iter(package.versions.iter().filter(|it| is_meant(it.0)));
-    // A release can be named like the build of a snapshot.
-    let is_same_kind = |version: &str| id.is_snapshot(version) == id.is_snapshot(typed);
-    if id.is_snapshot(typed) || equal.iter().any(|it| is_same_kind(it.0)) {
-        equal.retain(|it| is_same_kind(it.0));
+
+    // A release can be named like the build of a snapshot. Maven downloads that release for `2.0.TIMESTAMP`, but the snapshot for `2.0-TIMESTAMP`.
+    let has_timestamp = |version: &str| folder_of(version) != version;
+    let downloads_snapshot = folder_of(typed).rsplit('-').next() == Some(UNNAMED_BUILD);
+    if id.is_snapshot(typed) {
+        equal.retain(|it| !has_timestamp(it.0));
+    } else if !downloads_snapshot && equal.iter().any(|it| has_timestamp(it.0)) {
+        equal.retain(|it| !id.is_snapshot(it.0));
     }
+
     if equal.is_empty() {
         // An audit can show that a client has the package of a stranger with this name.
         if target.format == Format::Npm {
