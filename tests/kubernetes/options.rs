@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use cratekeeper_tests::{Cargo, Client, Package, Upstream};
+use reqwest::Method;
 
 use crate::harness::{CHART_README, NODES, Release, Traffic, block, eventually};
 use crate::images::VERSION;
@@ -28,6 +29,12 @@ async fn read_replicas_serve_everything_and_never_vote(release: &Release) {
     assert_eq!(roles, ["voter", "voter", "voter", "reader", "reader"], "a read replica votes");
 
     let readers = Client::new(&release.url_of(&format!("{NODES}-readers")), &release.token());
+    // kube-proxy refuses connections until it has learned that a pod is ready.
+    eventually("the service of the readers accepts connections", 30, async || {
+        readers.try_send(Method::GET, "/index/config.json", None, &[]).await.is_ok()
+    })
+    .await;
+
     let package = Package::new("forwarded", "1.0.0");
     readers.publish(&package).await.expect_ok("a publish through a reader");
     assert_eq!(readers.download("forwarded", "1.0.0").await.body, package.tarball());
