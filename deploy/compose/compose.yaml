@@ -3,7 +3,7 @@
 name: cratekeeper
 
 x-node: &node
-  image: ${CRATEKEEPER_IMAGE:-cratekeeper:0.6.0}
+  image: ${CRATEKEEPER_IMAGE:-cratekeeper:0.7.0}
   # `docker compose build` builds the image from this source tree.
   build:
     context: ../..

@@ -3,7 +3,7 @@ name: cratekeeper-single
 
 services:
   cratekeeper:
-    image: ${CRATEKEEPER_IMAGE:-cratekeeper:0.6.0}
+    image: ${CRATEKEEPER_IMAGE:-cratekeeper:0.7.0}
     build:
       context: ../..
       dockerfile: deploy/container/Dockerfile
