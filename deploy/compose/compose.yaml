@@ -1,13 +1,9 @@
-# Three nodes, a load balancer and an S3 store on one machine, for evaluation. Start them with `./start`, which creates `.env`. Later,
+# Three nodes, a load balancer and an S3 store on one machine, for evaluation. Start them with `./start --build`, which creates `.env`. Later,
 # `docker compose up --wait` works, too.
 name: cratekeeper
 
 x-node: &node
   image: ${CRATEKEEPER_IMAGE:-cratekeeper:0.7.0}
-  # `docker compose build` builds the image from this source tree.
-  build:
-    context: ../..
-    dockerfile: deploy/container/Dockerfile
   environment:
     CRATEKEEPER_HTTP__PUBLIC_URL: ${PUBLIC_URL:-http://localhost:8080}
     CRATEKEEPER_TARBALLS__ACCESS_KEY_ID: ${GARAGE_ACCESS_KEY:?run ./start, which creates .env}
@@ -36,6 +32,11 @@ x-node: &node
 services:
   cratekeeper-0:
     <<: *node
+    # Only this service builds or pulls the nodes' image, because concurrent builds of one tag can conflict.
+    # Compose gets all images before it creates a container.
+    build:
+      context: ../..
+      dockerfile: deploy/container/Dockerfile
     hostname: cratekeeper-0
     volumes:
       - ./cratekeeper.toml:/etc/cratekeeper/cratekeeper.toml:ro
@@ -43,6 +44,7 @@ services:
 
   cratekeeper-1:
     <<: *node
+    pull_policy: never
     hostname: cratekeeper-1
     volumes:
       - ./cratekeeper.toml:/etc/cratekeeper/cratekeeper.toml:ro
@@ -50,6 +52,7 @@ services:
 
   cratekeeper-2:
     <<: *node
+    pull_policy: never
     hostname: cratekeeper-2
     volumes:
       - ./cratekeeper.toml:/etc/cratekeeper/cratekeeper.toml:ro

@@ -1,4 +1,4 @@
-# One node that keeps tarballs on its own volume. Start it with `docker compose --file single-node.yaml up --detach --wait`.
+# One node that keeps tarballs on its own volume. Start it with `docker compose --file single-node.yaml up --build --detach --wait`.
 name: cratekeeper-single
 
 services:

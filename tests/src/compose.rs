@@ -26,6 +26,7 @@ pub struct Compose {
 pub struct Service {
     pub image: String,
     pub build: Option<Build>,
+    pub pull_policy: Option<PullPolicy>,
     pub hostname: Option<String>,
     pub command: Option<Vec<String>>,
     #[serde(default)]
@@ -59,6 +60,12 @@ pub struct Service {
 pub struct Build {
     pub context: String,
     pub dockerfile: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum PullPolicy {
+    Never,
 }
 
 #[derive(Debug, Deserialize)]
