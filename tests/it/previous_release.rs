@@ -15,13 +15,15 @@ use serde_json::json;
 use crate::closed_registries::closed_npm;
 
 /// The highest feature level of the previous release.
-pub(crate) const PREVIOUS_LEVEL: u32 = 21;
+pub(crate) const PREVIOUS_LEVEL: u32 = 23;
+pub(crate) const LEVEL_OF_0_5_0: u32 = 21;
 const IMAGE: &str = "acme/api";
 
-/// Runs each function as two tests: with the previous release, and with 0.4.0, which only `scripts/prove` builds.
+/// Runs each function as three tests: with the previous release, and with 0.5.0 and 0.4.0, which only `scripts/prove` builds.
 macro_rules! test_with_releases {
     ($($test:ident),+ $(,)?) => {
         test_with_releases!(previous: $($test)+);
+        test_with_releases!(v0_5_0: $($test)+);
         test_with_releases!(v0_4_0: $($test)+);
     };
     ($release:ident: $($test:ident)+) => {
@@ -59,6 +61,10 @@ impl Release {
     fn previous() -> Option<Release> {
         let binary = previous_release()?.to_owned();
         Some(Release { binary, level: PREVIOUS_LEVEL, formats: &FORMATS })
+    }
+
+    fn v0_5_0() -> Option<Release> {
+        Some(Release { binary: older_release("0.5.0")?, level: LEVEL_OF_0_5_0, formats: &FORMATS })
     }
 
     fn v0_4_0() -> Option<Release> {

@@ -15,7 +15,7 @@ use reqwest::Method;
 use serde_json::json;
 
 use crate::backups::is_restored_only_by_newer_releases;
-use crate::previous_release::PREVIOUS_LEVEL;
+use crate::previous_release::{LEVEL_OF_0_5_0, PREVIOUS_LEVEL};
 use crate::traffic::Traffic;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -51,6 +51,13 @@ async fn a_rolling_restart_behind_a_default_balancer_fails_no_request() {
 async fn a_rolling_upgrade_and_downgrade_fail_no_request() {
     if let Some(previous) = previous_release() {
         upgrade_and_downgrade(previous, PREVIOUS_LEVEL).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn upgrades_from_release_0_5_0_fail_no_request() {
+    if let Some(older) = older_release("0.5.0") {
+        upgrade_and_downgrade(&older, LEVEL_OF_0_5_0).await;
     }
 }
 

@@ -167,7 +167,7 @@ async fn the_previous_release_upgrades_and_returns_with_its_packages(release: &R
     install_previous_release(release).await;
     let packages = Packages::publish(release).await;
     let level = release.healthy().await.feature_level;
-    assert_eq!(level, 21, "the feature level of {PREVIOUS_VERSION}");
+    assert_eq!(level, 23, "the feature level of {PREVIOUS_VERSION}");
     let traffic = Traffic::start(release).await;
     let runs = async |version: &str| {
         let status = release.rolled_out().await;

@@ -2,7 +2,7 @@
 
 use cratekeeper_tests::{
     ClientNetwork, Cluster, MavenUpstream, NpmUpstream, Package, PackageUser, PypiUpstream,
-    Upstream, older_release,
+    Upstream, older_release, previous_release,
 };
 
 use super::{ENV, SETUP, UNDO, cargo_registry, closed, user_of, write_crate};
@@ -16,33 +16,49 @@ async fn settings(user: &PackageUser) -> String {
     user.ok(SETTINGS).await.stdout
 }
 
+/// A company's registry with mirrors, and a trial without them.
+struct Registries {
+    company: Cluster,
+    trial: Cluster,
+    network: ClientNetwork,
+    _upstreams: (Upstream, NpmUpstream, PypiUpstream, MavenUpstream),
+}
+
+impl Registries {
+    async fn start() -> Option<Registries> {
+        let (crates, npm, python, maven) = tokio::join!(
+            Upstream::start(),
+            NpmUpstream::like_public(),
+            PypiUpstream::like_public(),
+            MavenUpstream::like_public()
+        );
+        crates.add(&Package::new("pad", "1.0.0"));
+        let plain = || closed().set("packages.formats", vec!["npm", "pypi", "maven"]);
+        let mirroring = plain()
+            .set("upstream.crates-io", crates.settings())
+            .set("upstream.npm", npm.settings())
+            .set("upstream.pypi", python.settings())
+            .set("upstream.maven", maven.settings());
+        let (company, trial) = tokio::join!(mirroring.start(), plain().start());
+        trial.admin().publish(&Package::new("kit", "1.0.0")).await.expect_ok("a crate");
+
+        let empty = ClientNetwork::new(&company.scratch, "trials", &["cargo"]).await?;
+        let network = empty.with(&company.public_url).with(&trial.public_url);
+        Some(Registries { company, trial, network, _upstreams: (crates, npm, python, maven) })
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_trial_leaves_the_connection_to_the_company_as_it_was() {
-    let (crates, npm, python, maven) = tokio::join!(
-        Upstream::start(),
-        NpmUpstream::like_public(),
-        PypiUpstream::like_public(),
-        MavenUpstream::like_public()
-    );
-    crates.add(&Package::new("pad", "1.0.0"));
-    let plain = || closed().set("packages.formats", vec!["npm", "pypi", "maven"]);
-    let mirroring = plain()
-        .set("upstream.crates-io", crates.settings())
-        .set("upstream.npm", npm.settings())
-        .set("upstream.pypi", python.settings())
-        .set("upstream.maven", maven.settings());
-    let (mut company, trial) = tokio::join!(mirroring.start(), plain().start());
-    trial.admin().publish(&Package::new("kit", "1.0.0")).await.expect_ok("a crate");
-    let Some(empty) = ClientNetwork::new(&company.scratch, "trials", &["cargo"]).await else {
+    let Some(Registries { mut company, trial, network, _upstreams }) = Registries::start().await
+    else {
         return;
     };
-    let network = empty.with(&company.public_url).with(&trial.public_url);
 
     try_and_return(&network, [&company, &trial], "new", "$PROGRAM").await;
-    if let Some(released) = older_release("0.5.0") {
+    if let Some(released) = previous_release() {
         let program = released.display().to_string();
         try_and_return(&network, [&company, &trial], "released", &program).await;
-        released_settings_are_replaced(&user_of(&network, "upgraded", &company), &program).await;
     }
 
     let job = user_of(&network, "job", &company);
@@ -61,6 +77,18 @@ async fn a_trial_leaves_the_connection_to_the_company_as_it_was() {
     company.nodes[0].start_and_wait().await;
     user.ok(&format!("{SETUP} {CLIENTS}")).await;
     assert_uses_no_mirror(&user).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn settings_of_0_5_0_can_be_restored_and_replaced() {
+    let Some(released) = older_release("0.5.0") else { return };
+    let Some(Registries { company, trial, network, _upstreams }) = Registries::start().await else {
+        return;
+    };
+
+    let program = released.display().to_string();
+    try_and_return(&network, [&company, &trial], "released", &program).await;
+    released_settings_are_replaced(&user_of(&network, "upgraded", &company), &program).await;
 }
 
 async fn assert_uses_no_mirror(user: &PackageUser) {

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::{Checksum, NEWEST_LEVEL};
 use cratekeeper_tests::{
-    Client, Cluster, IdentityProvider, Visitor, previous_release, serving_files, wait_until,
+    Client, Cluster, IdentityProvider, Visitor, older_release, serving_files, wait_until,
 };
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -217,11 +217,11 @@ async fn no_url_gets_two_files(cluster: &Cluster, alice: &Client) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_reinterprets_no_stored_package() {
-    let Some(previous) = previous_release() else {
+    let Some(older) = older_release("0.5.0") else {
         return;
     };
     let setup = serving_files(3).set("node.drain_linger_seconds", 0);
-    let mut cluster = setup.binary(previous).start().await;
+    let mut cluster = setup.binary(&older).start().await;
     cluster.admin().publisher("alice").await;
     let alice = cluster.admin().token_for("alice", &["file:cli/*", "file:python/3.11"]).await;
     let mut stored =

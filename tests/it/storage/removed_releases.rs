@@ -1,14 +1,14 @@
 //! What release 0.5.0 has hidden survives an upgrade, and is seen by recalls and backups. Readers learn which rule has removed a release.
 
 use cratekeeper_tests::{
-    Client, FORMATS, ImageContent, Setup, kit_address, path_text, prerelease, previous_release,
-    sample_id, small_image, small_index,
+    Client, FORMATS, ImageContent, Setup, kit_address, older_release, path_text, prerelease,
+    previous_release, sample_id, small_image, small_index,
 };
 use reqwest::Method;
 use time::{Date, Duration};
 
 use super::calendar::Calendar;
-use crate::previous_release::PREVIOUS_LEVEL;
+use crate::previous_release::LEVEL_OF_0_5_0;
 use crate::recall::withdrawal::withdraw;
 
 pub(super) const RULES: &str = r#"rule = [
@@ -20,14 +20,14 @@ pub(super) const NPM: &str = "npm:@acme/kit";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_release_0_5_0_has_hidden_is_planned_like_marked_versions() {
-    let Some((mut calendar, alice)) = with_data_of_the_previous_release().await else {
+    let Some((mut calendar, alice)) = with_data_of_0_5_0().await else {
         return;
     };
     let hidden_on = calendar.today();
     let node = &mut calendar.cluster.nodes[0];
     node.stop().await;
     node.use_binary(None);
-    node.set("cluster.feature_level_max", PREVIOUS_LEVEL);
+    node.set("cluster.feature_level_max", LEVEL_OF_0_5_0);
     node.start_and_wait().await;
 
     // Release 0.5.0 would delete them by now.
@@ -55,11 +55,11 @@ async fn what_release_0_5_0_has_hidden_is_planned_like_marked_versions() {
 }
 
 /// The first releases of the packages `old` have expired. Of the others, the first two are hidden, and some third ones are restored.
-async fn with_data_of_the_previous_release() -> Option<(Calendar, Client)> {
+async fn with_data_of_0_5_0() -> Option<(Calendar, Client)> {
     // The sweep deletes as early as it can.
     let setup =
         Setup::nodes(1).set("images.restorable_days", 0).set("node.drain_linger_seconds", 0);
-    let mut calendar = Calendar::start(setup.binary(previous_release()?)).await;
+    let mut calendar = Calendar::start(setup.binary(&older_release("0.5.0")?)).await;
     let alice = calendar.publisher("alice").await;
     for number in 1..=2 {
         alice.must_publish("npm:@acme/old", &format!("2.0.0-rc.{number}")).await;
@@ -225,7 +225,7 @@ pub(super) async fn hidden_packages_reveal_nothing(calendar: &Calendar) {
 
 async fn owners_restore_below_the_level(calendar: &mut Calendar, backup: &str) {
     let cluster = &mut calendar.cluster;
-    cluster.nodes[0].set("cluster.feature_level_max", PREVIOUS_LEVEL);
+    cluster.nodes[0].set("cluster.feature_level_max", LEVEL_OF_0_5_0);
     cluster.lose_and_restore(backup).await;
     cluster.nodes[0].start_and_wait().await;
 
