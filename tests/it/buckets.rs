@@ -7,10 +7,12 @@ mod traffic;
 
 use bytes::Bytes;
 use cratekeeper_store::RecordStore;
-use cratekeeper_tests::{BEFORE_FALLBACK, Package, S3Server, Scratch, Setup, wait_until_within};
+use cratekeeper_tests::{
+    BEFORE_FALLBACK, Client, NO_TOKEN, Package, S3Server, Scratch, Setup, wait_until_within,
+};
 use futures::future::join_all;
 
-/// Options of `tests/s3/dialect.rs`.
+/// Options of `tests/src/s3_server/dialect.rs`.
 type Dialect = &'static [&'static str];
 
 const SERVICES: [(&str, Dialect); 8] = [
@@ -133,4 +135,14 @@ async fn the_status_names_a_missing_operation_and_crates_still_work() {
     admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a publish");
     admin.download("anvils", "1.0.0").await.expect_ok("a download");
     assert!(cluster.nodes[0].probe("/readyz/write").await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_server_of_the_tests_requires_a_signature() {
+    S3Server::serve_if_requested().await;
+
+    let scratch = Scratch::new();
+    let s3 = S3Server::with_objects_as_files(&scratch).await;
+    let anonymous = Client::new(&s3.endpoint(), NO_TOKEN);
+    anonymous.get(&format!("/{}", s3.bucket())).await.expect_status(403);
 }

@@ -6,18 +6,16 @@ use std::path::Path;
 use std::process::{Output, Stdio};
 use std::time::Duration;
 
-use cratekeeper_tests::{Scratch, Setup, cratekeeper, free_port};
+use cratekeeper_tests::{Cli, Scratch, Setup, free_port};
 
 async fn run(arguments: &[&str]) -> Output {
     run_with(&[], arguments).await
 }
 
 async fn run_with(variables: &[(&str, &str)], arguments: &[&str]) -> Output {
-    tokio::process::Command::new(cratekeeper())
-        .args(arguments)
+    Cli::new(arguments)
+        .into_command()
         .envs(variables.iter().copied())
-        .stdin(Stdio::null())
-        .kill_on_drop(true)
         .output()
         .await
         .expect("the binary starts")
@@ -212,13 +210,12 @@ async fn a_command_without_its_output_has_failed() {
     let cluster = Setup::nodes(1).start().await;
     let token = cluster.scratch.path().join("admin-token");
     let run = |arguments: &[&str], output: Stdio| {
-        tokio::process::Command::new(cratekeeper())
-            .args(arguments)
+        Cli::new(arguments)
+            .into_command()
             .args(["--server", &cluster.public_url, "--token-file"])
             .arg(&token)
             .stdout(output)
             .stderr(Stdio::piped())
-            .kill_on_drop(true)
             .spawn()
             .expect("the binary starts")
     };

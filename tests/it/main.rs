@@ -1,4 +1,4 @@
-//! One binary with all integration tests, one file per topic. The test harness is the library of this package.
+//! One binary with all integration tests, one file per topic. The test harness is the library in `tests/src`.
 
 mod access_matrix;
 mod addresses;

@@ -110,6 +110,10 @@ fn crates_use_only_what_lies_below_them() {
         let (_, allowed) =
             place.unwrap_or_else(|| panic!("{name}: a crate without a place in the layout"));
         for dependency in &package.dependencies {
+            // These belong to the integration tests.
+            if name == "cratekeeper-server" && dependency.kind == DependencyKind::Development {
+                continue;
+            }
             let used = dependency.name.as_str();
             if let Some(ours) = used.strip_prefix("cratekeeper-") {
                 assert!(allowed.split(' ').any(|it| it == ours), "{name} must not use {used}");

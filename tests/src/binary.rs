@@ -1,67 +1,70 @@
 //! Paths of the binaries under test and of the workspace.
 
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-/// The `cratekeeper` to test: `CRATEKEEPER_BIN`, or the one in the build directory of the tests (`debug/cratekeeper`).
+use crate::cargo::Outcome;
+
+/// With this variable, the program ignores the developer's stored login, so no test can reach a real registry.
+pub(crate) const NO_LOGIN: [(&str, &str); 1] = [("CRATEKEEPER_NO_LOGIN", "1")];
+
+/// The `cratekeeper` to test: `CRATEKEEPER_BIN`, or the one that cargo has built for the tests.
 pub fn cratekeeper() -> PathBuf {
-    if let Some(path) = std::env::var_os("CRATEKEEPER_BIN") {
-        return PathBuf::from(path);
-    }
-    let path = target_profile_dir().join("cratekeeper");
-    assert!(
-        path.exists(),
-        "{} is not there: build it with `cargo build --workspace`, or name it in CRATEKEEPER_BIN",
-        path.display()
-    );
-    path
+    std::env::var_os("CRATEKEEPER_BIN").map_or_else(built_cratekeeper, PathBuf::from)
+}
+
+fn built_cratekeeper() -> PathBuf {
+    let path = std::env::var_os("CARGO_BIN_EXE_cratekeeper");
+    path.expect("CARGO_BIN_EXE_cratekeeper is set by `cargo test --test it` and scripts/test")
+        .into()
 }
 
 /// The `cratekeeper` that contains the mutations: `CRATEKEEPER_MUTATED`, if it is set. Otherwise, the first call builds it, which takes minutes.
 pub fn mutated_cratekeeper() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| {
-        if let Some(path) = std::env::var_os("CRATEKEEPER_MUTATED") {
-            return PathBuf::from(path);
-        }
-        let target = target_profile_dir();
-        let target = target.parent().expect("a profile is in a target directory");
-        let built = Command::new(workspace().join("scripts/build-mutated"))
-            .env("CARGO_TARGET_DIR", target)
-            .output()
-            .expect("the script starts");
-        let said = String::from_utf8_lossy(&built.stderr);
-        assert!(built.status.success(), "scripts/build-mutated: {said}");
-        target.join("mutated/debug/cratekeeper")
-    })
+    let given = std::env::var_os("CRATEKEEPER_MUTATED");
+    BUILT.get_or_init(|| given.map_or_else(|| build_with("scripts/build-mutated"), PathBuf::from))
 }
 
 /// The `cratekeeper` without a node. Building it takes minutes.
 pub fn small_cratekeeper() -> PathBuf {
-    let profile = target_profile_dir();
-    let target = profile.parent().expect("a profile is in a target directory");
-    let built = Command::new(workspace().join("scripts/build-small"))
-        .env("CARGO_TARGET_DIR", target)
-        .output()
-        .expect("the script starts");
-    let said = String::from_utf8_lossy(&built.stderr);
-    assert!(built.status.success(), "scripts/build-small: {said}");
-    target.join("small/debug/cratekeeper")
+    build_with("scripts/build-small")
 }
 
-/// The simulated cluster: `CRATEKEEPER_SIMULATE`, or `simulate` in the build directory of the tests.
-pub fn simulate() -> PathBuf {
-    if let Some(path) = std::env::var_os("CRATEKEEPER_SIMULATE") {
-        return PathBuf::from(path);
+/// The simulated cluster: `CRATEKEEPER_SIMULATE`, if it is set. Otherwise, the first call builds it, so it is never stale.
+pub fn simulate() -> &'static Path {
+    static BUILT: OnceLock<PathBuf> = OnceLock::new();
+    let given = std::env::var_os("CRATEKEEPER_SIMULATE");
+    BUILT
+        .get_or_init(|| given.map_or_else(|| build_with("scripts/build-simulation"), PathBuf::from))
+}
+
+/// Runs a script whose last line is `built PATH`, and returns that path.
+fn build_with(script: &str) -> PathBuf {
+    let output = build_command(workspace().join(script)).output().expect("the script starts");
+    let Outcome { success, stdout, stderr } = output.into();
+    assert!(success, "{script}: {stdout}{stderr}");
+
+    let path = stdout.lines().last().and_then(|line| line.strip_prefix("built "));
+    path.expect("the script prints the path").into()
+}
+
+/// Returns a command that compiles in the target directory of the tests, and reuses their libraries.
+pub(crate) fn build_command(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    // Cargo looks for its configuration in the current directory.
+    command.current_dir(workspace()).env("CARGO_TARGET_DIR", target_dir());
+
+    // With these variables, cargo describes the package of the running test. Some build scripts depend on them, and would run again.
+    for (name, _) in std::env::vars_os() {
+        let text = name.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            command.env_remove(&name);
+        }
     }
-    let path = target_profile_dir().join("simulate");
-    assert!(
-        path.exists(),
-        "{} is not there: build it with `scripts/test simulation`, or name it in CRATEKEEPER_SIMULATE",
-        path.display()
-    );
-    path
+    command
 }
 
 /// The root of this workspace.
@@ -72,10 +75,17 @@ pub fn workspace() -> PathBuf {
         .to_owned()
 }
 
-/// The build directory `target/debug`, derived from the path of the running test: `target/debug/deps/it-…`.
-pub(crate) fn target_profile_dir() -> PathBuf {
-    let test = std::env::current_exe().expect("the running test has a path");
-    test.ancestors().nth(2).expect("a test binary lies in target/debug/deps").to_owned()
+/// Cargo's target directory.
+pub(crate) fn target_dir() -> PathBuf {
+    let program = built_cratekeeper();
+    program.ancestors().nth(2).expect("cargo puts programs in TARGET/PROFILE").to_owned()
+}
+
+/// The directory for the files of tests: that of the program, unless it is in the clone. There, cargo would take the crates of tests for members
+/// of our workspace.
+pub(crate) fn work_dir() -> PathBuf {
+    let directory = built_cratekeeper().with_file_name("");
+    if directory.starts_with(workspace()) { tools().with_file_name("tests") } else { directory }
 }
 
 /// The directory in which `scripts/setup` puts the tools that tests need in addition to Debian's packages.

@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use tokio::process::Command;
 
-use crate::binary::cratekeeper;
+use crate::binary::{NO_LOGIN, cratekeeper};
 use crate::cargo::{Cargo, Outcome};
 
 /// The first arguments of a command: a text that is split at spaces, or a list that is passed as it is.
@@ -61,7 +61,7 @@ impl Cli {
     /// Runs another program, such as an older release.
     pub fn of(program: impl AsRef<OsStr>) -> Cli {
         let mut command = Box::new(Command::new(program));
-        command.stdin(Stdio::null()).kill_on_drop(true);
+        command.envs(NO_LOGIN).stdin(Stdio::null()).kill_on_drop(true);
         Cli { command, last_arguments: Vec::new() }
     }
 
@@ -151,6 +151,11 @@ mod tests {
     async fn a_last_option_follows_later_arguments() {
         let echo = Cli::of("echo").arg("--to").last_option("--server", "url").arg("place");
         assert_eq!(echo.ok().await, "--to place --server url\n");
+    }
+
+    #[tokio::test]
+    async fn commands_ignore_the_stored_login() {
+        assert_eq!(Cli::of("printenv").arg("CRATEKEEPER_NO_LOGIN").ok().await, "1\n");
     }
 
     #[tokio::test]

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use crate::binary::{cratekeeper, target_profile_dir, tools, workspace};
+use crate::binary::{cratekeeper, tools, work_dir, workspace};
 use crate::bridge::{self, Bridge};
 use crate::name_server::NameServer;
 
@@ -35,7 +35,7 @@ impl Containers {
     /// Creates a network, a name server and the image of Cratekeeper.
     pub async fn start() -> Containers {
         static NUMBER: AtomicU32 = AtomicU32::new(0);
-        let all = target_profile_dir().join("containers");
+        let all = work_dir().join("containers");
         remove_stale(&all);
         let own = format!("{}-{}", std::process::id(), NUMBER.fetch_add(1, Ordering::Relaxed));
         let directory = all.join(&own);

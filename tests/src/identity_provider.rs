@@ -20,7 +20,7 @@ use sha2::{Digest, Sha256};
 use time::OffsetDateTime;
 use toml::Table;
 
-use crate::binary::target_profile_dir;
+use crate::binary::work_dir;
 use crate::http_server::{HttpServer, Reply};
 use crate::jwt::{Jwt, JwtKey};
 use crate::ports::free_port;
@@ -88,7 +88,7 @@ impl IdentityProvider {
         }));
         let answering = Arc::clone(&state);
         let answer = move |request| answer(Arc::clone(&answering), request);
-        let directory = target_profile_dir().join("it");
+        let directory = work_dir().join("it");
         fs::create_dir_all(&directory).expect("the build directory is writable");
         let secret = directory.join(format!("client-secret-{port}"));
         fs::write(&secret, CLIENT_SECRET).expect("the build directory is writable");

@@ -11,6 +11,7 @@ use toml::{Table, Value};
 use crate::binary::cratekeeper;
 use crate::bridge::Namespace;
 use crate::certificates::{Authority, CertificateFiles};
+use crate::cli::Cli;
 use crate::client::{Client, NO_TOKEN};
 use crate::faults::Faults;
 use crate::ports::free_port;
@@ -224,9 +225,7 @@ impl Node {
 
     /// A command that contacts the node's ops port (`drain`, `healthcheck`).
     pub fn command(&self, arguments: &[&str]) -> tokio::process::Command {
-        let mut command = tokio::process::Command::new(cratekeeper());
-        command.args(arguments).args(["--ops", &format!("http://{}", self.ops)]).kill_on_drop(true);
-        command
+        Cli::new(arguments).args(["--ops", &format!("http://{}", self.ops)]).into_command()
     }
 
     /// Deletes the data directory, as if the volume were lost.

@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 use tokio::task::JoinSet;
 
-use crate::binary::{target_profile_dir, tools};
+use crate::binary::{tools, work_dir};
 use crate::cargo::Outcome;
 use crate::process::Process;
 use crate::scratch::{Scratch, figure};
@@ -141,7 +141,7 @@ pub(crate) fn places() -> Vec<PathBuf> {
 /// The variables with which all users of Go share compiled code, because the standard library needs half a minute. Entries are found by the
 /// hash of their sources, and each user still downloads all modules.
 pub fn shared_go_cache() -> [(&'static str, String); 2] {
-    let cache = target_profile_dir().join("go-build").display().to_string();
+    let cache = work_dir().join("go-build").display().to_string();
     // Go would also keep an index of each module there by its path, which can have other content in the next run.
     [("GOCACHE", cache), ("GODEBUG", "goindex=0".to_owned())]
 }

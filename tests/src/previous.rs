@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use semver::VersionReq;
 use toml::{Table, Value};
 
-use crate::binary::{target_profile_dir, tools, workspace};
+use crate::binary::{build_command, target_dir, tools, work_dir, workspace};
 use crate::scratch::figure;
 
 const DEPENDENCIES: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
@@ -76,7 +76,7 @@ fn build(release: &str, commit: &str) -> Result<PathBuf, String> {
     }
 
     let began = Instant::now();
-    let sources = target_profile_dir().join("older").join(commit);
+    let sources = work_dir().join("older").join(commit);
     extract(commit, &sources)?;
     join_manifests(&sources, &binary);
     fs::copy(workspace().join("Cargo.lock"), sources.join("Cargo.lock"))
@@ -87,7 +87,7 @@ fn build(release: &str, commit: &str) -> Result<PathBuf, String> {
     // An interrupted copy must not look like a kept program.
     let unfinished = kept.with_extension("unfinished");
     fs::create_dir_all(tools().join("releases")).expect("the tools are writable");
-    fs::copy(target_profile_dir().join(binary), &unfinished).expect("cargo has built it");
+    fs::copy(target_dir().join("debug").join(binary), &unfinished).expect("cargo has built it");
     fs::rename(unfinished, &kept).expect("the tools are writable");
     Ok(kept)
 }
@@ -124,18 +124,8 @@ fn extract(commit: &str, to: &Path) -> Result<(), String> {
 }
 
 fn compile(sources: &Path, binary: &str) {
-    let target = target_profile_dir();
-    let target = target.parent().expect("a profile is in a target directory");
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let mut command = Command::new(cargo);
-    // Remove the variables with which cargo described the package of this test. Some build scripts depend on them. These libraries
-    // and everything that uses them would be rebuilt here, and again in the next build of today's sources.
-    for (name, _) in std::env::vars_os() {
-        let text = name.to_string_lossy();
-        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
-            command.env_remove(&name);
-        }
-    }
+    let mut command = build_command(cargo);
     // The value of this variable becomes a part of the file names of our own crates, and `env` only runs the compiler. With a path that
     // belongs to this release, cargo can never take its crates for those of another release with the same version, or for today's.
     let compiler = sources.join("env");
@@ -143,15 +133,11 @@ fn compile(sources: &Path, binary: &str) {
         std::os::unix::fs::symlink("/usr/bin/env", &compiler).expect("the sources are writable");
     }
     command.env("RUSTC_WORKSPACE_WRAPPER", compiler);
-    // Run in the workspace, because cargo looks for its configuration there. With the empty test, cargo selects the same features
-    // as for tests.
+    // With the empty test, cargo selects the same features as for tests.
     let output = command
-        .current_dir(workspace())
         .args(["build", "--workspace", "--test", "it", "--bin", binary])
         .arg("--manifest-path")
         .arg(sources.join("Cargo.toml"))
-        .arg("--target-dir")
-        .arg(target)
         .output()
         .expect("cargo starts");
     let said = String::from_utf8_lossy(&output.stderr);

@@ -1,12 +1,15 @@
 //! A real S3 server on this machine, with one bucket and one key. Tests can kill and restart it.
 
+mod dialect;
+mod service;
+
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use cratekeeper_store::S3Options;
 
-use crate::binary::{target_profile_dir, tools, workspace};
+use crate::binary::{tools, workspace};
 use crate::client::{Client, NO_TOKEN};
 use crate::cluster::Store;
 use crate::garage;
@@ -17,10 +20,15 @@ use crate::wait::{WAIT_TIMEOUT, wait_until};
 
 pub(crate) const BUCKET: &str = "crates";
 const REGION: &str = "garage";
+/// Our own server is a second process of the test program, so it needs no build of its own. It runs this test, which calls
+/// [`S3Server::serve_if_requested`].
+const SERVING_TEST: &str = "buckets::the_server_of_the_tests_requires_a_signature";
+/// The variable with the arguments of that process, one per line.
+const ARGUMENTS: &str = "S3_SERVER_ARGUMENTS";
 
 #[derive(Debug)]
 enum Program {
-    /// The `s3-server` of this package, with these options.
+    /// The server of this package, with these options.
     Own(&'static [&'static str]),
     /// With its configuration file.
     Garage(PathBuf),
@@ -41,7 +49,7 @@ pub struct S3Server {
 }
 
 impl S3Server {
-    /// Starts a server in the test's directory and waits until it is ready. It uses the `s3-server` of this package, or the one that
+    /// Starts a server in the test's directory and waits until it is ready. It uses the server of this package, or the one that
     /// `CRATEKEEPER_S3` names, as in `scripts/prove`: `garage`, `seaweedfs`, `minio` or `ceph`.
     pub async fn start(scratch: &Scratch) -> S3Server {
         S3Server::start_at(scratch, Ipv4Addr::LOCALHOST).await
@@ -67,7 +75,7 @@ impl S3Server {
         S3Server::in_dialect(scratch, &["--any-time"]).await
     }
 
-    /// Starts the server of this package with options of `tests/s3/dialect.rs`.
+    /// Starts the server of this package with options of `tests/src/s3_server/dialect.rs`.
     pub async fn in_dialect(scratch: &Scratch, options: &'static [&'static str]) -> S3Server {
         S3Server::start_with(scratch, Ipv4Addr::LOCALHOST, None, options).await
     }
@@ -222,17 +230,24 @@ impl S3Server {
     }
 
     fn start_own(&self, options: &[&str]) -> Process {
-        let program = target_profile_dir().join("s3-server");
-        assert!(
-            program.exists(),
-            "{} is missing: build it with `cargo build --workspace`",
-            program.display()
-        );
         let address = format!("{}:{}", self.address, self.port);
         let data = self.directory.join("data");
         let data = data.to_str().expect("a test's path is UTF-8");
         let mut arguments = vec![&address, data, BUCKET, &self.key_id, &self.secret];
         arguments.extend(options);
-        Process::start("s3-server", &program, arguments, &self.log)
+
+        let variable = format!("{ARGUMENTS}={}", arguments.join("\n"));
+        // Unlike the program's path, this link survives a rebuild.
+        let program = format!("/proc/{}/exe", std::process::id());
+        let command = [&variable, &program, "--exact", SERVING_TEST, "--no-capture"];
+        Process::start("s3-server", "env".as_ref(), command, &self.log)
+    }
+
+    /// If this process was started as the server, serves until it is killed.
+    pub async fn serve_if_requested() {
+        if let Ok(arguments) = std::env::var(ARGUMENTS) {
+            let Err(error) = service::serve(arguments.lines().map(str::to_owned).collect()).await;
+            panic!("cannot serve S3: {error}");
+        }
     }
 }

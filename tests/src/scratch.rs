@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 
-use crate::binary::target_profile_dir;
+use crate::binary::work_dir;
 
 const LOG_TAIL_LINES: usize = 40;
 
@@ -33,7 +33,7 @@ impl Scratch {
             _ => format!("{name}-{number}"),
         };
 
-        let directory = target_profile_dir().join("it").join(unique);
+        let directory = work_dir().join("it").join(unique);
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir_all(directory.join("logs")).expect("the build directory is writable");
         Scratch { directory, quiet: false }

@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Node, Outcome, Package, Setup, cratekeeper, pages, path_text, wait_until};
+use cratekeeper_tests::{
+    Cli, Node, Outcome, Package, Setup, cratekeeper, pages, path_text, wait_until,
+};
 
 /// Runs a block of the manual as on the machine of this node.
 async fn run_block(node: &Node, block: &str) -> Outcome {
@@ -11,7 +13,7 @@ async fn run_block(node: &Node, block: &str) -> Outcome {
         .replace("/var/lib/cratekeeper", "\"$1\"")
         .replace("/srv/backup", "\"$1\".backup")
         .replace("cratekeeper ", "\"$0\" ");
-    let mut bash = tokio::process::Command::new("bash");
+    let mut bash = Cli::of("bash").into_command();
     bash.args([
         "-ec",
         &script,

@@ -2,9 +2,8 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Cluster, NpmPackage, Outcome, cratekeeper, small_image};
+use cratekeeper_tests::{Cli, Cluster, NpmPackage, Outcome, cratekeeper, small_image};
 use serde_json::Value;
-use tokio::process::Command;
 
 use super::withdrawal::{recall_at, run, succeeds};
 use super::{Company, Services};
@@ -36,7 +35,7 @@ async fn fails(cluster: &Cluster, arguments: &str) -> String {
 async fn follow(cluster: &Cluster, text: &str) -> String {
     let (_, arguments) = text.rsplit_once(": cratekeeper ").expect("a command");
     assert_eq!(arguments.lines().count(), 1, "{text}");
-    let mut shell = Command::new("sh");
+    let mut shell = Cli::of("sh").into_command();
     shell.args(["-c", &format!("\"$0\" {arguments}")]).arg(cratekeeper());
     shell.current_dir(cluster.scratch.path());
     let Outcome { success, stdout, stderr, .. } = run(shell).await;

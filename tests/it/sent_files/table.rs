@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::{env, fs};
 
-use cratekeeper_tests::{Answer, Client};
+use cratekeeper_tests::{Answer, Client, workspace};
 use reqwest::Method;
 
 use super::samples::Sample;
 
-const TABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/golden/sent-files.txt");
+const TABLE: &str = "tests/golden/sent-files.txt";
 const LATER: &str = "Fri, 01 Jan 2100 00:00:00 GMT";
 
 pub(super) async fn assert_unchanged(client: &Client, files: &[Sample]) {
@@ -17,10 +17,10 @@ pub(super) async fn assert_unchanged(client: &Client, files: &[Sample]) {
         lines.extend(rows(client, file).await);
     }
     if env::var_os("BLESS").is_some() {
-        fs::write(TABLE, lines.join("\n") + "\n").expect("the table is writable");
+        fs::write(workspace().join(TABLE), lines.join("\n") + "\n").expect("the table is writable");
     }
 
-    let table = fs::read_to_string(TABLE).expect("the table exists");
+    let table = fs::read_to_string(workspace().join(TABLE)).expect("the table exists");
     let changed: Vec<_> = table.lines().zip(&lines).filter(|(old, new)| old != new).collect();
     assert!(changed.is_empty() && table.lines().count() == lines.len(), "{changed:#?}");
 }

@@ -60,6 +60,15 @@ fn the_tests_recompile_no_library_of_the_first_start() {
     );
 }
 
+#[test]
+fn shipped_builds_contain_nothing_of_the_tests() {
+    for line in packages(&["--edges=normal,build"]) {
+        let features = line.rsplit(' ').next().unwrap_or_default();
+        assert!(!features.split(',').any(|feature| feature == "faults"), "{line}");
+        assert!(!line.starts_with("cratekeeper-tests"), "{line}");
+    }
+}
+
 /// Calls cargo's wrapper for the first package, on a machine whose only programs are `grep` and `sh`.
 fn compile_without_cxx(cargo_argument: &str) -> Output {
     let scratch = Scratch::new();

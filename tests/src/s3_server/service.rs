@@ -1,9 +1,7 @@
-//! `s3-server ADDRESS DIRECTORY BUCKET KEY_ID SECRET [OPTION…]`: a real S3 server over HTTP for the tests, which compiles in seconds. It
-//! stores objects as files in the directory. With `--any-time`, it accepts requests of clients whose clock is wrong. [`dialect`] has more options.
-
-mod dialect;
+//! A real S3 server over HTTP, which stores objects as files in a directory.
 
 use std::collections::HashMap;
+use std::convert::Infallible;
 use std::error::Error;
 use std::sync::Arc;
 
@@ -22,7 +20,7 @@ use s3s_fs::FileSystem;
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, RwLock};
 
-use self::dialect::Dialect;
+use super::dialect::Dialect;
 
 struct Server {
     service: S3Service,
@@ -56,9 +54,8 @@ impl Server {
     }
 }
 
-#[tokio::main]
-async fn main() -> Result<(), Box<dyn Error>> {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+/// With the option `--any-time`, it accepts requests of clients whose clock is wrong. [`super::dialect`] has more options.
+pub(super) async fn serve(arguments: Vec<String>) -> Result<Infallible, Box<dyn Error>> {
     let [address, directory, bucket, key_id, secret, options @ ..] = &arguments[..] else {
         return Err("expected ADDRESS DIRECTORY BUCKET KEY_ID SECRET [OPTION…]".into());
     };
