@@ -37,6 +37,9 @@ async fn documentation_links_between_private_crates() {
     assert!(!early.success, "{}", early.stdout);
     assert!(!early.stderr.contains("Documenting"), "{}", early.stderr);
     publish(&cargo, &anvils).await;
+    // Links must also survive an update of Rust.
+    let fingerprint = cargo.place("target/.rustdoc_fingerprint.json");
+    fs::write(fingerprint, r#"{"rustc_vv":"older"}"#).expect("cargo has created the folder");
     let published = docs(&cluster, &cargo, &anvils, &["publish"]).await;
     assert!(published.success, "{}", published.stderr);
     published.says(&["documented anvils@1.0.0: http", "/docs/anvils/1.0.0/anvils/"]);

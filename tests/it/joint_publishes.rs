@@ -80,6 +80,20 @@ async fn a_workspace_is_published_completely_or_not_at_all() {
     published.says(&["Verifying app v1.0.0", "Published app 1.0.0\n"]);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_tarball_of_an_earlier_run_is_never_published() {
+    let cluster = Setup::nodes(1).start().await;
+    let (cargo, token) = (cluster.cargo("alice"), &cluster.admin_token);
+    let anvils = cargo.library("anvils", "1.0.0", "");
+    cargo.ok(&anvils, &["package", "--no-verify"]).await;
+
+    let options = ["--no-verify", "--", "--target-dir", "../other"];
+    let outcome = publish(&cluster, &cargo, &anvils, token, &options).await;
+
+    assert!(cluster.admin().index_lines("anvils").await.is_empty());
+    outcome.says(&["set CARGO_TARGET_DIR"]);
+}
+
 async fn publishers(cluster: &Cluster) -> (Client, Client) {
     let admin = cluster.admin();
     (admin.publisher("alice").await, admin.publisher("bob").await)

@@ -36,6 +36,10 @@ pub(super) async fn documentation(package: &Package, cargo: &Cargo) -> anyhow::R
             fs::create_dir_all(docs.join(library))?;
         }
     }
+    // After an update of Rust, this file would make cargo delete those folders.
+    for docs in docs_folders(&compiled, &toolchain) {
+        let _ = fs::remove_file(docs.with_file_name(".rustdoc_fingerprint.json"));
+    }
 
     let mut arguments = package.features();
     arguments.push(format!("--target-dir={}", target.display()));

@@ -102,6 +102,12 @@ impl Workspace {
         command.arg("package");
         for member in members {
             command.args(["--package", &member.name]);
+            // If the user's options choose another target directory, the tarball of an earlier run must not be published.
+            let old = self.tarball_path(member);
+            if old.exists() {
+                std::fs::remove_file(&old)
+                    .with_context(|| format!("cannot remove {}", old.display()))?;
+            }
         }
         if !complete {
             command.arg("--exclude-lockfile").env("CARGO_TERM_QUIET", "true");
@@ -136,10 +142,17 @@ impl Workspace {
 
     /// Reads the tarball that [`Workspace::package`] has created.
     pub(super) fn tarball(&self, member: &Member) -> anyhow::Result<Vec<u8>> {
-        let Member { name, version } = member;
-        let file = format!("{name}-{version}.crate");
-        let file = self.target_directory.join("package").join(file);
-        std::fs::read(&file).with_context(|| format!("cannot read {}", file.display()))
+        let file = self.tarball_path(member);
+        std::fs::read(&file).with_context(|| {
+            format!(
+                "cannot read {} (to choose another target directory, set CARGO_TARGET_DIR)",
+                file.display()
+            )
+        })
+    }
+
+    fn tarball_path(&self, Member { name, version }: &Member) -> PathBuf {
+        self.target_directory.join("package").join(format!("{name}-{version}.crate"))
     }
 }
 
