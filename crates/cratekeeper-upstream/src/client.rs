@@ -514,12 +514,12 @@ fn with_proxy(
     let Some(url) = proxy else {
         // A proxy cannot reach an index on this machine.
         return Ok(if is_loopback(index) {
-            (builder.no_proxy(), Matcher::builder().build())
+            (builder.no_proxy(), Matcher::builder().build_lossy())
         } else {
             (builder, Matcher::from_system())
         });
     };
-    let rules = Matcher::builder().all(url.as_str()).build();
+    let rules = Matcher::builder().all(url.as_str()).build_lossy();
     let proxy = Proxy::all(url).map_err(|error| {
         let problem = format!("invalid upstream proxy: {}", error.without_url());
         InvalidOption::new("proxy", problem)

@@ -63,7 +63,7 @@ mod tests {
     fn hosts(proxy: &str) -> Hosts {
         let configured = ["https://crates.example.test/", "http://10.0.0.5:8081/"]
             .map(|text| url(text).origin());
-        let proxies = Matcher::builder().all(proxy).no("direct.test").build();
+        let proxies = Matcher::builder().all(proxy).no("direct.test").build_lossy();
         Hosts::new(configured.to_vec(), proxies)
     }
 
