@@ -5,7 +5,7 @@ use std::fmt::{Display, Formatter};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::PublishArguments;
@@ -143,11 +143,9 @@ impl Workspace {
     /// Reads the tarball that [`Workspace::package`] has created.
     pub(super) fn tarball(&self, member: &Member) -> anyhow::Result<Vec<u8>> {
         let file = self.tarball_path(member);
-        std::fs::read(&file).with_context(|| {
-            format!(
-                "cannot read {} (to choose another target directory, set CARGO_TARGET_DIR)",
-                file.display()
-            )
+        std::fs::read(&file).map_err(|error| {
+            let shown = file.display();
+            anyhow!("cannot read {shown}: {error}. To choose another target directory, set CARGO_TARGET_DIR")
         })
     }
 
