@@ -173,6 +173,7 @@ impl Listener {
 #[cfg(test)]
 mod tests {
     use axum::routing::get;
+    use rustls::crypto::aws_lc_rs::default_provider;
     use rustls_pki_types::ServerName;
     use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
@@ -332,8 +333,11 @@ mod tests {
 
         let mut roots = rustls::RootCertStore::empty();
         roots.add(pair.cert.der().clone()).expect("a certificate");
-        let mut client =
-            rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+        let mut client = rustls::ClientConfig::builder_with_provider(default_provider().into())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_root_certificates(roots)
+            .with_no_client_auth();
         client.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         let stream = TcpStream::connect(served.address).await.expect("it listens");
         let name = ServerName::try_from("localhost").expect("a name");

@@ -118,6 +118,7 @@ mod tests {
     use std::task::{Wake, Waker};
 
     use futures::FutureExt;
+    use rustls::crypto::aws_lc_rs::default_provider;
     use rustls_pki_types::{PrivateKeyDer, ServerName};
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
     use tokio_rustls::{TlsAcceptor, TlsConnector, client};
@@ -129,13 +130,18 @@ mod tests {
     async fn connect() -> (BatchingStream<DuplexStream>, client::TlsStream<DuplexStream>) {
         let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
         let key = PrivateKeyDer::Pkcs8(pair.signing_key.serialize_der().into());
-        let server = rustls::ServerConfig::builder()
+        let server = rustls::ServerConfig::builder_with_provider(default_provider().into())
+            .with_safe_default_protocol_versions()
+            .unwrap()
             .with_no_client_auth()
             .with_single_cert(vec![pair.cert.der().clone()], key);
         let mut roots = rustls::RootCertStore::empty();
         roots.add(pair.cert.der().clone()).unwrap();
-        let client =
-            rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+        let client = rustls::ClientConfig::builder_with_provider(default_provider().into())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_root_certificates(roots)
+            .with_no_client_auth();
 
         let (ours, theirs) = duplex(SOCKET_BYTES);
         let name = ServerName::try_from("localhost").unwrap();
