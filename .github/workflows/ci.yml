@@ -6,20 +6,57 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+  schedule:
+    - cron: "17 3 * * 1"
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+env:
+  # The checkout belongs to another user than root.
+  GIT_CONFIG_COUNT: 1
+  GIT_CONFIG_KEY_0: safe.directory
+  GIT_CONFIG_VALUE_0: "*"
+
 jobs:
-  test:
+  quick:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      # Only the rust-version of Cargo.toml denies lints.
+      image: rust:1.95-bookworm
+      options: --init
+    env:
+      # These keep the cache small.
+      CARGO_INCREMENTAL: 0
+      CARGO_PROFILE_DEV_DEBUG: 0
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: |
+            ~/.cache/cratekeeper
+            /usr/local/cargo/registry
+          key: quick-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'scripts/setup') }}
+      - run: scripts/setup --lints
+      - run: scripts/check-dependencies
+      - run: scripts/test
+
+  full:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
-      image: rust:1-bookworm
+      # The weekly run shows what the newest Rust and cargo break.
+      image: rust:${{ github.event_name == 'schedule' && '1' || '1.95' }}-bookworm
       # The tests create networks and mount disks, and leave processes to reap.
       options: --privileged --init
     steps:
@@ -33,9 +70,8 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
+      # With it, scripts/setup installs RocksDB, npm and the scanners. Maven comes from Debian.
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
       - run: .ci/run
-        env:
-          # The checkout belongs to another user than root.
-          GIT_CONFIG_COUNT: 1
-          GIT_CONFIG_KEY_0: safe.directory
-          GIT_CONFIG_VALUE_0: "*"

@@ -10,7 +10,7 @@ use cratekeeper_api::{
     Restoration, RetentionPlan, SbomQueue, SetupNames, SnapshotTaken, TeamList, TokenList,
     TrustList, UpstreamList, Usage,
 };
-use cratekeeper_tests::{figure, previous_commit, workspace};
+use cratekeeper_tests::{previous_commit, require, workspace};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -21,9 +21,9 @@ fn answers_of_other_releases_can_be_read() {
         .current_dir(workspace())
         .args(["show", &format!("{commit}:docs/openapi.json")])
         .output();
-    let Some(document) = shown.ok().filter(|output| output.status.success()) else {
-        let reason = format!("skipped: this is no git repository with the commit {commit}");
-        figure("answers of the previous release", reason);
+    let Some(document) =
+        require("git-history", shown.ok().filter(|output| output.status.success()))
+    else {
         return;
     };
     let document = serde_json::from_slice(&document.stdout).expect("the document is JSON");

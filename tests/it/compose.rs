@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use cratekeeper_tests::{
     BASE_IMAGE, Cargo, Client, Compose, Container, Containers, IMAGE, Namespace, Process, Scratch,
-    cratekeeper, figure, haproxy, installed_tool, interpolate, wait_until, workspace,
+    cratekeeper, haproxy, installed_tool, interpolate, wait_until, workspace,
 };
 
 use crate::reads::Reads;
@@ -40,15 +40,20 @@ fn compose_files_contain_no_unknown_keys() {
                 assert!(compose.services.contains_key(other), "{name}: {other}");
             }
             let health = service.health_command().expect("it has a health check");
-            if let Some(build) = &service.build {
+            if service.image.starts_with("cratekeeper:") {
                 assert_eq!(health, ["/usr/bin/cratekeeper", "healthcheck"], "{name}");
                 let version = env!("CARGO_PKG_VERSION");
                 assert_eq!(service.image, format!("cratekeeper:{version}"), "{name}");
-                let context = directory().join(&build.context);
-                assert!(context.join(&build.dockerfile).is_file(), "{name}");
+                assert_ne!(service.build.is_some(), service.pull_policy.is_some(), "{name}");
                 assert!(service.read_only && service.cap_drop == ["ALL"], "{name}");
             }
         }
+
+        let builds = Vec::from_iter(compose.services.values().filter_map(|it| it.build.as_ref()));
+        let [build] = builds[..] else {
+            panic!("{file}: exactly one service must build the image")
+        };
+        assert!(directory().join(&build.context).join(&build.dockerfile).is_file(), "{file}");
     }
     let wrong = "name: x\nservices:\n  a:\n    image: y\n    helthcheck: {}\n";
     let error = Compose::parse(wrong).expect_err("a key that is no part of the specification");
@@ -80,7 +85,9 @@ fn every_configuration_that_compose_gives_a_node_is_accepted() {
     let variables = secrets(&scratch);
     for file in ["compose.yaml", "single-node.yaml"] {
         let compose = parsed(file, &variables);
-        for service in compose.services.values().filter(|service| service.build.is_some()) {
+        for service in
+            compose.services.values().filter(|service| service.image.starts_with("cratekeeper:"))
+        {
             let mut check = Command::new(cratekeeper());
             check
                 .args(["config", "check"])
@@ -108,8 +115,7 @@ fn haproxy_accepts_the_configuration_that_compose_mounts() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn compose_runs_and_a_stopping_node_fails_no_read() {
-    if let Some(why) = Containers::impossible() {
-        figure("the compose file as it is", format!("SKIPPED, {why}"));
+    if !Containers::is_available() {
         return;
     }
     let scratch = Scratch::new();

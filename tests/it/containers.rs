@@ -22,9 +22,7 @@ const USER: &str = "65532";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_chart_scales_up_and_down_without_losing_data() {
-    let no_helm = || Helm::installed().is_empty().then(|| "no helm".to_owned());
-    if let Some(why) = Containers::impossible().or_else(no_helm) {
-        figure("the pods of the chart as containers", format!("SKIPPED, {why}"));
+    if !Containers::is_available() || Helm::installed().is_empty() {
         return;
     }
     let scratch = Scratch::new();

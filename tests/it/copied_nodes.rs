@@ -23,7 +23,7 @@ async fn copies_of_nodes_and_store_never_lose_a_publish() {
 
 /// Snapshots of all machines are started in a network of their own, where they reach the same tarball store.
 async fn copies_in_a_test_network_stop(cluster: &mut Cluster) {
-    let Some(bridge) = bridge("copies of all nodes") else {
+    let Some(bridge) = bridge() else {
         return;
     };
     let network = bridge.attach();

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use cratekeeper_tests::{Cargo, Debian, Scratch, cratekeeper, figure, older_release, workspace};
+use cratekeeper_tests::{Cargo, Debian, Scratch, cratekeeper, older_release, workspace};
 
 const CONFIGURATION: &str = "/etc/cratekeeper/cratekeeper.toml";
 const URL: &str = "http://localhost:8080";
@@ -12,8 +12,7 @@ const ADMIN: &str = "cratekeeper --token-file /var/lib/cratekeeper/admin-token";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn installing_upgrading_and_removing_the_package_keeps_all_data() {
-    if let Some(why) = Debian::impossible() {
-        figure("the Debian package", format!("SKIPPED, {why}"));
+    if !Debian::is_available() {
         return;
     }
     // `upgrade` needs a release that accepts a configuration which this one rejects.

@@ -192,7 +192,7 @@ async fn a_directory_is_never_shared(cluster: &mut Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_cache_yields_its_space_when_the_volume_fills_up() {
-    if !lab::is_available("a full volume with a cache") {
+    if !lab::is_available() {
         return;
     }
     let scratch = Scratch::new();

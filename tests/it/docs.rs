@@ -8,8 +8,9 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Block, Client, NO_TOKEN, Page, Process, Scratch, Stage, cratekeeper, figure, free_port, pages,
-    released_pages, shared_go_cache, test_name, wait_for, workspace,
+    Block, Client, NO_TOKEN, Page, Process, Scratch, Stage, cratekeeper, figure, free_port,
+    installed_tool, pages, released_pages, require_tools, shared_go_cache, test_name, wait_for,
+    workspace,
 };
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -120,10 +121,17 @@ fn is_first_run(page: &Page) -> bool {
     STARTED.lock().insert(format!("{:?} {commands:?}", page.stage))
 }
 
+/// Returns the programs of a page that `scripts/setup` cannot install on every machine.
+fn tools_of(page: &Page) -> Vec<&'static str> {
+    let script = page.script();
+    let is_called = |tool: &&str| script.split([' ', '\n', '(']).any(|word| word == *tool);
+    ["go", "helm"].into_iter().filter(is_called).collect()
+}
+
 /// Runs a page in an empty directory with an empty home. `cratekeeper` is the binary under test, and `deploy` and `docs` are those of the
 /// workspace.
 async fn run_page(page: &Page) {
-    if !is_first_run(page) {
+    if !require_tools(&tools_of(page)) || !is_first_run(page) {
         return;
     }
 
@@ -167,15 +175,11 @@ async fn run_page(page: &Page) {
 
 /// `helm install` and `helm upgrade` need a Kubernetes cluster. Here they render the chart with the same values and refusals.
 fn fake_install(programs: &Path) {
-    let tools = std::env::var("CRATEKEEPER_TOOLS").unwrap_or_else(|_| {
-        let home = std::env::var("HOME").unwrap_or_default();
-        format!("{home}/.cache/cratekeeper/tools")
-    });
+    let Some(helm) = installed_tool("helm") else { return };
     let script = format!(
-        "#!/bin/sh\nif [ ! -x '{tools}/bin/helm' ]; then echo 'skipped: no helm'; exit 0; fi\n\
-         verb=$1; shift\ncase $verb in\n\
-         install|upgrade) exec '{tools}/bin/helm' template \"$@\" ;;\n\
-         *) exec '{tools}/bin/helm' \"$verb\" \"$@\" ;;\nesac\n"
+        "#!/bin/sh\nverb=$1; shift\ncase $verb in install|upgrade) verb=template ;; esac\n\
+         exec '{}' \"$verb\" \"$@\"\n",
+        helm.display()
     );
     let file = programs.join("helm");
     fs::write(&file, script).expect("it is writable");

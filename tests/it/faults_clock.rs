@@ -11,7 +11,7 @@ const CLIENTS: usize = 4;
 #[tokio::test(flavor = "multi_thread")]
 async fn clock_jumps_never_change_event_times() {
     let name = "jumping_clocks";
-    let Some(bridge) = lab::bridge(name) else {
+    let Some(bridge) = lab::bridge() else {
         return;
     };
     let jumps = [

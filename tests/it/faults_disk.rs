@@ -16,7 +16,7 @@ const RESERVE_MIB: u64 = 48;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
     let name = "full_disk";
-    let Some(bridge) = lab::bridge(name) else {
+    let Some(bridge) = lab::bridge() else {
         return;
     };
     let kinds = ["follower's disk full", "leader's disk low", "leader's disk full at once"];

@@ -73,7 +73,7 @@ fn table() -> Vec<Row> {
 }
 
 async fn check(hangs: &[Hang]) {
-    if !lab::is_available("hangs") {
+    if !lab::is_available() {
         return;
     }
     let rows = table();

@@ -42,7 +42,7 @@ async fn long_syncs_of_five_seconds_fail_no_request() {
 
 async fn fail_over_with_syncs_of(sync: Duration, setup: Setup) {
     let what = format!("syncs of {sync:?}");
-    if !lab::is_available(&what) {
+    if !lab::is_available() {
         return;
     }
     let mut cluster = start(setup).await;

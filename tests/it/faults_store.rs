@@ -53,7 +53,7 @@ async fn over_a_faulty_store(
 #[tokio::test(flavor = "multi_thread")]
 async fn no_version_is_visible_without_its_tarball() {
     let name = "failing_store";
-    let Some(bridge) = lab::bridge(name) else {
+    let Some(bridge) = lab::bridge() else {
         return;
     };
     let (_s3, faulty, mut ground) = over_a_faulty_store(name, bridge).await;
@@ -112,7 +112,7 @@ async fn no_version_is_visible_without_its_tarball() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_without_the_store_affects_only_its_own_requests() {
     let name = "store_cut_from_one";
-    let Some(bridge) = lab::bridge(name) else {
+    let Some(bridge) = lab::bridge() else {
         return;
     };
     let (_s3, faulty, mut ground) = over_a_faulty_store(name, bridge).await;

@@ -1,14 +1,15 @@
 //! Records every request and response of the clients while nodes are killed. In the end they must match the history.
 
 use std::fs;
-use std::path::Path;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::history::{
     Promises, Traffic, TrafficSpec, assert_sound, collect, judge, read_journal, scaled,
+    write_journal,
 };
 use cratekeeper_tests::lab::rounds;
-use cratekeeper_tests::{Package, Setup, amount, figure, prove_time, seed, within};
+use cratekeeper_tests::{Package, Scratch, Setup, amount, figure, prove_time, seed, within};
 
 use crate::operator_mistakes::{copy, kill_all, mount_store, refuses, unmount_store};
 
@@ -179,13 +180,28 @@ async fn one_calm_history(seed: u64) {
     assert_sound("all well", &cluster.scratch, &history, &last, promises);
 }
 
-/// Checks a history that a failed test kept, if the environment variable names one.
-#[test]
-fn a_saved_history_can_be_checked_again() {
-    let Some(path) = std::env::var_os("CRATEKEEPER_HISTORY") else {
-        return;
+/// Checks the history in `CRATEKEEPER_HISTORY`, which a failed test has kept, or else a new one.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_saved_history_can_be_checked_again() {
+    let scratch = Scratch::new();
+    let path = match std::env::var_os("CRATEKEEPER_HISTORY") {
+        Some(path) => PathBuf::from(path),
+        None => save_short_history(&scratch).await,
     };
-    let (history, last) = read_journal(Path::new(&path)).expect("a kept history");
+
+    let (history, last) = read_journal(&path).expect("a kept history");
+    assert!(!history.operations.is_empty());
     let verdict = judge(&history, &last, Promises::ALWAYS);
     assert!(verdict.is_sound(), "{}", verdict.complaints());
+}
+
+async fn save_short_history(scratch: &Scratch) -> PathBuf {
+    let cluster = Setup::nodes(1).set("log.level", LOG).start().await;
+    let traffic = Traffic::start(TrafficSpec::of(&cluster)).await;
+    traffic.progress(200).await;
+    let history = traffic.finish().await;
+
+    let path = scratch.path().join("history.jsonl");
+    write_journal(&path, &history, &collect(&cluster, &history).await).expect("it is writable");
+    path
 }

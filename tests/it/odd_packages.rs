@@ -35,8 +35,7 @@ impl Registry {
 
     /// Returns `None` if a program is not installed.
     async fn network(&self, programs: &[&str]) -> Option<ClientNetwork> {
-        let what = format!("Odd packages with {}", programs.join(" and "));
-        let network = ClientNetwork::new(&self.cluster.scratch, &what, programs).await?;
+        let network = ClientNetwork::new(&self.cluster.scratch, programs).await?;
         Some(network.with(self.url()))
     }
 

@@ -31,15 +31,6 @@ const FILES_WHILE_ENTERING: [&str; 6] = [
 ];
 const MOMENT_WITHIN: Duration = Duration::from_secs(60);
 
-/// Reports whether the machine cannot simulate power failures. In that case, prints the reason as a figure.
-fn skipped(what: &str) -> bool {
-    let why = PoweredDisk::unavailable();
-    if let Some(why) = &why {
-        figure(what, format!("skipped: {why}"));
-    }
-    why.is_some()
-}
-
 /// The nodes create snapshots and purge their logs all the time, so that many power failures hit these steps.
 fn setup() -> Setup {
     Setup::nodes(3).set("cluster.snapshot_entries", 60).set("cluster.keep_entries", 10)
@@ -53,7 +44,7 @@ fn enough(done: usize, least: usize, began: Instant, percent: u32) -> bool {
 
 #[test]
 fn only_synced_data_survives_a_simulated_power_cut() {
-    if skipped("power cuts of the rig") {
+    if !PoweredDisk::is_available() {
         return;
     }
     let disk = PoweredDisk::new();
@@ -78,7 +69,7 @@ fn only_synced_data_survives_a_simulated_power_cut() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn power_cuts_of_all_nodes_lose_no_acknowledged_write() {
-    if skipped("whole-cluster power cuts") {
+    if !PoweredDisk::is_available() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts of the whole cluster"));
@@ -120,7 +111,7 @@ async fn power_cuts_of_all_nodes_lose_no_acknowledged_write() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn power_cuts_of_one_node_do_not_stop_the_others() {
-    if skipped("single power cuts") {
+    if !PoweredDisk::is_available() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts of one node"));
@@ -149,7 +140,7 @@ async fn power_cuts_of_one_node_do_not_stop_the_others() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn receiving_a_snapshot_survives_power_cuts() {
-    if skipped("power cuts while a snapshot is received") {
+    if !PoweredDisk::is_available() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts while a snapshot is received"));
@@ -180,7 +171,7 @@ async fn receiving_a_snapshot_survives_power_cuts() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn founding_and_joining_survive_power_cuts() {
-    if skipped("power cuts while founding and joining") {
+    if !PoweredDisk::is_available() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts while founding and joining"));
@@ -214,7 +205,7 @@ async fn founding_and_joining_survive_power_cuts() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn acknowledged_tarballs_survive_power_cuts() {
-    if skipped("power cuts of a single node with its tarballs") {
+    if !PoweredDisk::is_available() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts of a single node"));

@@ -42,7 +42,7 @@ async fn prefetched_projects_build_without_upstreams() {
         .set("upstream.gems", gems.settings());
     let cluster = setup.start().await;
     let programs = ["npm", "uv", "go", "bundle"];
-    let Some(network) = ClientNetwork::new(&cluster.scratch, "prefetch", &programs).await else {
+    let Some(network) = ClientNetwork::new(&cluster.scratch, &programs).await else {
         return;
     };
     let urls = [npm.url(), pypi.url(), go.files.url(), gems.url()];

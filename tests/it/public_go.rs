@@ -25,7 +25,7 @@ pub(crate) struct Office {
 impl Office {
     /// Returns `None` if `go` cannot run here.
     pub(crate) async fn open(cluster: &Cluster, upstream: &GoUpstream) -> Option<Office> {
-        let network = ClientNetwork::new(&cluster.scratch, "public Go modules", &["go"]).await?;
+        let network = ClientNetwork::new(&cluster.scratch, &["go"]).await?;
         Some(Office {
             network: network.with(&cluster.public_url),
             proxy: format!("{}/go", cluster.public_url),

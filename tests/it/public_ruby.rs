@@ -19,7 +19,7 @@ impl Office {
     /// Returns `None` if Ruby is not installed.
     async fn open(cluster: &Cluster, upstream: &GemUpstream) -> Option<Office> {
         let programs = ["gem", "bundle", "make"];
-        let network = ClientNetwork::new(&cluster.scratch, "public gems", &programs).await?;
+        let network = ClientNetwork::new(&cluster.scratch, &programs).await?;
         Some(Office {
             network: network.with(&cluster.public_url).with(&upstream.url()),
             url: format!("{}/gems", cluster.public_url),

@@ -21,7 +21,7 @@ const ADVISORIES_READ: &str = "The advisories are read";
 #[tokio::test(flavor = "multi_thread")]
 async fn the_quick_start_works_word_for_word() {
     let scratch = Scratch::new();
-    let Some(offline) = ClientNetwork::new(&scratch, "the quick start", &["cargo"]).await else {
+    let Some(offline) = ClientNetwork::new(&scratch, &["cargo"]).await else {
         return;
     };
     let cache = Upstream::start().await;
@@ -101,7 +101,7 @@ fn indented(output: &str) -> Vec<&str> {
 async fn the_trial_of_mirrors_works_word_for_word() {
     let scratch = Scratch::new();
     let needed = Vec::from_iter(PROGRAMS.split(' ').chain(["curl", "script"]));
-    let Some(empty) = ClientNetwork::new(&scratch, "the trial of mirrors", &needed).await else {
+    let Some(empty) = ClientNetwork::new(&scratch, &needed).await else {
         return;
     };
     let public = PublicRegistries::start().await;

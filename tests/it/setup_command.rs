@@ -106,7 +106,7 @@ async fn setup_keeps_existing_settings() {
         .set("upstream.go", go.settings())
         .set("upstream.gems", gems.settings());
     let cluster = setup.start().await;
-    let Some(network) = ClientNetwork::new(&cluster.scratch, "setup", &["script"]).await else {
+    let Some(network) = ClientNetwork::new(&cluster.scratch, &["script"]).await else {
         return;
     };
     let (admin, alice) = (cluster.admin(), cluster.admin().publisher("alice").await);

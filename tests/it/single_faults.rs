@@ -28,7 +28,7 @@ pub(crate) fn setup() -> Setup {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_others_take_over_from_a_leader_whose_checkpoint_hangs() {
-    if lab::is_available("hung syncs") {
+    if lab::is_available() {
         hang_the_leader(setup().start().await).await;
     }
 }
@@ -99,7 +99,7 @@ pub(crate) async fn hang_a_voter(mut cluster: Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reads_continue_if_all_disks_of_an_idle_cluster_hang() {
-    if !lab::is_available("hung syncs") {
+    if !lab::is_available() {
         return;
     }
     let cluster = setup().start().await;
@@ -123,7 +123,7 @@ async fn reads_continue_if_all_disks_of_an_idle_cluster_hang() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn long_checkpoints_with_syncs_of_five_seconds_are_no_stall() {
-    if !lab::is_available("slow syncs") {
+    if !lab::is_available() {
         return;
     }
     let cluster = setup().start().await;
@@ -177,7 +177,7 @@ pub(crate) async fn spoil_entries(mut cluster: Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn downloads_and_deletions_work_if_all_disks_are_almost_full() {
-    if !lab::is_available("small disks") {
+    if !lab::is_available() {
         return;
     }
     let (cluster, disks) = start_with_small_disks().await;
@@ -228,7 +228,7 @@ async fn downloads_and_deletions_work_if_all_disks_are_almost_full() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_with_little_space_serve_the_clients_of_a_draining_node() {
-    if !lab::is_available("small disks") {
+    if !lab::is_available() {
         return;
     }
     let (cluster, disks) = start_with_small_disks().await;

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use cratekeeper_tests::{
-    Authority, CertificateFiles, Containers, Leaf, Scratch, cratekeeper, figure, workspace,
+    Authority, CertificateFiles, Leaf, Scratch, cratekeeper, figure, require_root, workspace,
 };
 
 /// The threshold in tenths: 15 stands for 1.5 out of 10. Systemd calls anything up to 2 "OK".
@@ -100,7 +100,7 @@ fn the_user_and_directories_of_the_unit_are_created() {
     let users = users.expect("systemd-sysusers made it");
     assert!(users.contains("cratekeeper:x:"), "{users}");
     // Only root can set owners.
-    if Containers::impossible().is_none() {
+    if require_root() {
         let file = file("cratekeeper.tmpfiles.conf");
         ok(Command::new("systemd-tmpfiles").args(["--create", &root]).arg(file));
         let place = scratch.path().join("etc/cratekeeper");

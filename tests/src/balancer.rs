@@ -12,7 +12,8 @@ use crate::client::{Client, NO_TOKEN};
 use crate::node::Node;
 use crate::ports::free_port;
 use crate::process::Process;
-use crate::scratch::{Scratch, figure};
+use crate::scratch::Scratch;
+use crate::skip::require;
 use crate::wait::wait_until;
 
 /// How the balancer handles failures.
@@ -145,10 +146,7 @@ impl Balancer {
         nodes: &[Node],
     ) -> Option<Balancer> {
         let of_system = Some(PathBuf::from("/usr/sbin").join(program)).filter(|it| it.exists());
-        let Some(installed) = installed_tool(program).or(of_system) else {
-            figure(program, "SKIPPED, it is not installed: run scripts/setup");
-            return None;
-        };
+        let installed = require(program, installed_tool(program).or(of_system))?;
 
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
         let file =

@@ -43,7 +43,13 @@ pub fn simulate() -> &'static Path {
 
 /// Runs a script whose last line is `built PATH`, and returns that path.
 fn build_with(script: &str) -> PathBuf {
-    let output = build_command(workspace().join(script)).output().expect("the script starts");
+    let mut command = build_command(workspace().join(script));
+    // Plain cargo has compiled its own RocksDB. In the same target directory, the one of the scripts would replace it.
+    if std::env::var_os("ROCKSDB_LIB_DIR").is_none() {
+        command.env_remove("CARGO_TARGET_DIR");
+    }
+
+    let output = command.output().expect("the script starts");
     let Outcome { success, stdout, stderr } = output.into();
     assert!(success, "{script}: {stdout}{stderr}");
 

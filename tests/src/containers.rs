@@ -3,7 +3,6 @@
 
 use std::ffi::OsStr;
 use std::fs;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -11,6 +10,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use crate::binary::{cratekeeper, tools, work_dir, workspace};
 use crate::bridge::{self, Bridge};
 use crate::name_server::NameServer;
+use crate::skip::{require, require_root, require_tools};
 
 /// The image under test.
 pub const IMAGE: &str = "localhost/cratekeeper";
@@ -27,9 +27,9 @@ pub struct Containers {
 }
 
 impl Containers {
-    /// The reason why containers cannot run here; `None` if they can.
-    pub fn impossible() -> Option<String> {
-        missing(&PROGRAMS)
+    /// Returns whether containers can run here. Otherwise, skips the test.
+    pub fn is_available() -> bool {
+        require_containers(&PROGRAMS)
     }
 
     /// Creates a network, a name server and the image of Cratekeeper.
@@ -212,28 +212,16 @@ fn remove_stale(all: &Path) {
     }
 }
 
-/// The reason why containers cannot be made from the minimal Debian with these programs; `None` if they can.
-pub(crate) fn missing(programs: &[&str]) -> Option<String> {
-    let user = fs::metadata("/proc/self").map(|own| own.uid());
-    if user.ok() != Some(0) {
-        return Some("only root can make network namespaces and run containers".to_owned());
-    }
-    let missing = programs.iter().find(|program| !installed(program));
-    if let Some(program) = missing {
-        return Some(format!("{program} is not installed: run scripts/setup"));
-    }
-    let base = base_tarball();
-    (!base.exists()).then(|| format!("{} is not there: run scripts/setup", base.display()))
+/// Returns whether these programs can make containers from the minimal Debian. Otherwise, skips the test.
+pub(crate) fn require_containers(programs: &[&str]) -> bool {
+    require_root()
+        && require_tools(programs)
+        && require("debian-systemd", base_tarball().metadata().ok()).is_some()
 }
 
 /// A minimal Debian with systemd.
 pub(crate) fn base_tarball() -> PathBuf {
     tools().join("debian-systemd.tar")
-}
-
-fn installed(program: &str) -> bool {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path).any(|directory| directory.join(program).exists())
 }
 
 /// Runs a command and returns its output. Panics with the error output if it fails.

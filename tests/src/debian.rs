@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use crate::binary::tools;
-use crate::containers::{base_tarball, missing, remove_cgroups};
+use crate::containers::{base_tarball, remove_cgroups, require_containers};
 use crate::process::Process;
 use crate::scratch::Scratch;
 use crate::wait::wait_for;
@@ -24,9 +24,9 @@ pub struct Debian {
 }
 
 impl Debian {
-    /// The reason why it cannot run here; `None` if it can.
-    pub fn impossible() -> Option<String> {
-        missing(&["systemd-nspawn", "nsenter", "unshare"])
+    /// Returns whether it can run here. Otherwise, skips the test.
+    pub fn is_available() -> bool {
+        require_containers(&["systemd-nspawn", "nsenter", "unshare"])
     }
 
     /// Unpacks it below the test's directory, and waits until it has booted.

@@ -7,9 +7,8 @@ use reqwest::Method;
 
 use crate::client::{Client, NO_TOKEN};
 use crate::cluster::Cluster;
-use crate::garage::tool;
 use crate::process::Process;
-use crate::scratch::figure;
+use crate::skip::require_tool;
 use crate::wait::wait_until;
 
 #[derive(Debug)]
@@ -29,12 +28,7 @@ impl ExampleProvider {
 
     /// Starts it in the network of the first node, because it listens on all addresses. Returns `None` if it is not installed.
     pub async fn start(cluster: &Cluster) -> Option<ExampleProvider> {
-        let program = tool("oidc-provider");
-        if !program.exists() {
-            let why = "skipped: it is not installed (scripts/setup installs it where Go is)";
-            figure("sign-in with the provider of others", why);
-            return None;
-        }
+        let program = require_tool("oidc-provider")?;
         let network = cluster.nodes[0].network();
         let [enter, net] = network.enter();
         let redirect = format!("REDIRECT_URI={}/login/done", cluster.public_url);

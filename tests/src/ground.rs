@@ -32,9 +32,9 @@ pub struct Ground {
 }
 
 impl Ground {
-    /// Returns `None`, and prints why, on a machine that cannot inject faults.
+    /// Returns `None`, and skips the test, on a machine that cannot inject faults.
     pub async fn prepare(test: &'static str, setup: Setup) -> Option<Ground> {
-        let bridge = lab::bridge(test)?;
+        let bridge = lab::bridge()?;
         let setup = setup.quick_elections().balanced().in_networks(bridge);
         let cluster = setup.set("log.level", FAULT_LOG_LEVEL).start().await;
         Some(Ground::of(test, cluster).await)

@@ -69,6 +69,7 @@ mod scrape;
 mod scratch;
 mod scripted_server;
 mod setups;
+mod skip;
 mod stored_files;
 mod swept_cluster;
 mod tar_bytes;
@@ -154,6 +155,7 @@ pub use setups::{
     serving_files, serving_images, serving_maven, serving_npm, serving_older_formats,
     serving_python, signing_in,
 };
+pub use skip::{omit_client, require, require_root, require_tool, require_tools};
 pub use stored_files::{bytes_below, files_beginning_with, files_below, objects_in, path_text};
 pub use swept_cluster::{LAST_SWEEP, SweptCluster, record_quiet_day};
 pub use tar_bytes::{Tar, gzip};

@@ -4,7 +4,6 @@
 use std::fs::{self, File};
 use std::net::{SocketAddr, TcpListener as StdTcpListener};
 use std::os::fd::AsFd;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -17,7 +16,8 @@ use tokio::task::JoinSet;
 use crate::binary::{tools, work_dir};
 use crate::cargo::Outcome;
 use crate::process::Process;
-use crate::scratch::{Scratch, figure};
+use crate::scratch::Scratch;
+use crate::skip::{require_root, require_tools};
 use crate::wait::wait_until;
 
 /// Time limit of a command. Only one that hangs takes longer.
@@ -33,10 +33,10 @@ pub struct ClientNetwork {
 }
 
 impl ClientNetwork {
-    /// Creates the network of a test. If one of these programs is not installed, or the test does not run as root, reports that `what` is
-    /// skipped, and returns `None`.
-    pub async fn new(scratch: &Scratch, what: &str, programs: &[&str]) -> Option<ClientNetwork> {
-        if !ClientNetwork::has(what, programs) {
+    /// Creates the network of a test. If one of these programs is not installed, or the test does not run as root, skips the test, and
+    /// returns `None`.
+    pub async fn new(scratch: &Scratch, programs: &[&str]) -> Option<ClientNetwork> {
+        if !(require_root() && require_tools(programs)) {
             return None;
         }
         let holder = Process::start(
@@ -56,11 +56,6 @@ impl ClientNetwork {
         let user = network.user("root");
         user.ok("ip link set lo up").await;
         Some(network)
-    }
-
-    /// Returns whether these programs can run. Otherwise, reports that `what` is skipped.
-    pub fn has(what: &str, programs: &[&str]) -> bool {
-        missing(programs).inspect(|why| figure(what, format!("SKIPPED, {why}"))).is_none()
     }
 
     fn path(&self) -> PathBuf {
@@ -117,18 +112,6 @@ pub(crate) async fn relay(listener: TcpListener, target: impl Fn() -> SocketAddr
             }
         });
     }
-}
-
-/// The reason why clients cannot run here.
-fn missing(programs: &[&str]) -> Option<String> {
-    let user = fs::metadata("/proc/self").map(|own| own.uid());
-    if user.ok() != Some(0) {
-        return Some("only root can create networks".to_owned());
-    }
-    let places = places();
-    let installed = |name: &&&str| places.iter().any(|place| place.join(name).exists());
-    let program = programs.iter().find(|name| !installed(name))?;
-    Some(format!("{program} is not installed: run scripts/setup"))
 }
 
 /// Where programs are: first the clients that `scripts/setup` has installed.

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::binary::workspace;
 use crate::previous::previous_commit;
-use crate::scratch::figure;
+use crate::skip::require;
 
 /// What must be running while the commands of a page run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,14 +45,13 @@ pub fn pages() -> Vec<Page> {
     paths.iter().map(|path| parse(path, &read(path))).collect()
 }
 
-/// Like [`pages`], for those of the previous release. If the history is not available, prints a message and returns `None`.
+/// Like [`pages`], for those of the previous release. If the history is not available, skips the test and returns `None`.
 pub fn released_pages() -> Option<Vec<Page>> {
     let commit = previous_commit();
-    let Some(listed) = git(&["ls-tree", "-r", "--name-only", &commit, "README.md", "docs/"]) else {
-        let reason = format!("skipped: this is no git repository with the commit {commit}");
-        figure("commands of the previous release", reason);
-        return None;
-    };
+    let listed = require(
+        "git-history",
+        git(&["ls-tree", "-r", "--name-only", &commit, "README.md", "docs/"]),
+    )?;
     let paths = listed.lines().filter(|path| is_in_manual(path));
     let read = |path: &str| git(&["show", &format!("{commit}:{path}")]).expect("git has the page");
     Some(paths.map(|path| parse(path, &read(path))).collect())

@@ -5,12 +5,14 @@ mod leftovers;
 mod tail;
 
 use std::fs::{self, File};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 pub use tail::{Tear, Torn, UnsyncedTails};
+
+use crate::skip::{require, require_root, require_tools};
 
 /// Size of the image. It is sparse, so it uses only as much space as its files.
 const IMAGE_BYTES: u64 = 2 << 30;
@@ -35,24 +37,11 @@ pub struct PoweredDisk {
 }
 
 impl PoweredDisk {
-    /// The reason why power cannot be cut here; `None` if it can.
-    pub fn unavailable() -> Option<String> {
-        let root = Command::new("id").arg("-u").output();
-        if !root.is_ok_and(|output| output.stdout == b"0\n") {
-            return Some("cutting power needs root, for loop devices and mounts".to_owned());
-        }
-        for program in ["mkfs.ext4", "mount", "umount", "perl"] {
-            let found = Command::new("sh")
-                .args(["-c", "command -v \"$1\" >/dev/null", "sh", program])
-                .status();
-            if !found.is_ok_and(|status| status.success()) {
-                return Some(format!("cutting power needs `{program}`, which is not installed"));
-            }
-        }
-        if !Path::new("/dev/loop-control").exists() {
-            return Some("cutting power needs loop devices, and this machine has none".to_owned());
-        }
-        None
+    /// Returns whether power can be cut here. Otherwise, skips the test.
+    pub fn is_available() -> bool {
+        require_root()
+            && require_tools(&["mkfs.ext4", "mount", "umount", "perl"])
+            && require("loop-devices", fs::metadata("/dev/loop-control").ok()).is_some()
     }
 
     /// Creates an empty disk.

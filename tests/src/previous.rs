@@ -15,6 +15,7 @@ use toml::{Table, Value};
 
 use crate::binary::{build_command, target_dir, tools, work_dir, workspace};
 use crate::scratch::figure;
+use crate::skip::require;
 
 const DEPENDENCIES: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
 
@@ -24,18 +25,18 @@ struct OlderRelease {
     commit: String,
 }
 
-/// The binary of the previous release. If the history is not available, prints a message and returns `None`.
+/// The binary of the previous release. If the history is not available, skips the test and returns `None`.
 pub fn previous_release() -> Option<&'static Path> {
     static BUILT: OnceLock<Option<PathBuf>> = OnceLock::new();
-    let built = BUILT.get_or_init(|| older_releases().first()?.build());
-    built.as_deref()
+    let built = BUILT.get_or_init(|| build(older_releases().first()?));
+    require("git-history", built.as_deref())
 }
 
 /// Like [`previous_release`], for the release with this name in `tests/previous-release`.
 pub fn older_release(name: &str) -> Option<PathBuf> {
     let releases = older_releases();
     let found = releases.iter().find(|release| release.name == name);
-    found.expect("the file names this release").build()
+    require("git-history", build(found.expect("the file names this release")))
 }
 
 /// The commit of the previous release.
@@ -53,26 +54,14 @@ fn older_releases() -> Vec<OlderRelease> {
     releases.collect()
 }
 
-impl OlderRelease {
-    fn build(&self) -> Option<PathBuf> {
-        match build(&self.name, &self.commit) {
-            Ok(binary) => Some(binary),
-            Err(why) => {
-                figure(&format!("release {}", self.name), format!("skipped: {why}"));
-                None
-            }
-        }
-    }
-}
-
 /// Builds a release only once. Its binary is kept with the tools, so it outlasts `cargo clean` and changes of today's libraries.
-fn build(release: &str, commit: &str) -> Result<PathBuf, String> {
+fn build(OlderRelease { name, commit }: &OlderRelease) -> Option<PathBuf> {
     static BUILDING: Mutex<()> = Mutex::new(());
     let _building = BUILDING.lock();
     let binary = format!("cratekeeper-{}", &commit[..7]);
     let kept = tools().join("releases").join(&binary);
     if kept.exists() {
-        return Ok(kept);
+        return Some(kept);
     }
 
     let began = Instant::now();
@@ -82,24 +71,25 @@ fn build(release: &str, commit: &str) -> Result<PathBuf, String> {
     fs::copy(workspace().join("Cargo.lock"), sources.join("Cargo.lock"))
         .expect("the sources can be completed");
     compile(&sources, &binary);
-    figure(&format!("building release {release}, s"), began.elapsed().as_secs());
+    figure(&format!("building release {name}, s"), began.elapsed().as_secs());
 
     // An interrupted copy must not look like a kept program.
     let unfinished = kept.with_extension("unfinished");
     fs::create_dir_all(tools().join("releases")).expect("the tools are writable");
     fs::copy(target_dir().join("debug").join(binary), &unfinished).expect("cargo has built it");
     fs::rename(unfinished, &kept).expect("the tools are writable");
-    Ok(kept)
+    Some(kept)
 }
 
-fn extract(commit: &str, to: &Path) -> Result<(), String> {
+/// Returns `None` if the clone lacks the commit.
+fn extract(commit: &str, to: &Path) -> Option<()> {
     let known = Command::new("git")
         .current_dir(workspace())
         .args(["cat-file", "-e", &format!("{commit}^{{commit}}")])
         .stderr(Stdio::null())
         .status();
     if !known.is_ok_and(|status| status.success()) {
-        return Err(format!("this is no git repository with the commit {commit}"));
+        return None;
     }
     let _ = fs::remove_dir_all(to);
     fs::create_dir_all(to).expect("the build directory is writable");
@@ -120,7 +110,7 @@ fn extract(commit: &str, to: &Path) -> Result<(), String> {
         fs::create_dir_all(stub.parent().expect("it is in a directory")).expect("writable");
         fs::write(stub, "//! Nothing.\n").expect("the build directory is writable");
     }
-    Ok(())
+    Some(())
 }
 
 fn compile(sources: &Path, binary: &str) {

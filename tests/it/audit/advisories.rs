@@ -5,9 +5,7 @@ use std::process::Command;
 use std::time::{Duration, SystemTime};
 
 use cratekeeper_domain::{AdvisoryVersion, Ecosystem};
-use cratekeeper_tests::{
-    Client, OsvDatabase, OsvReport, Setup, cyclonedx, figure, installed_tool, wait_for,
-};
+use cratekeeper_tests::{Client, OsvDatabase, OsvReport, Setup, cyclonedx, require_tool, wait_for};
 use serde_json::{Value, json};
 
 use super::Registry;
@@ -52,9 +50,7 @@ fn similar_versions() -> [String; 2] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn versions_are_ordered_like_dpkg() {
-    let Some(dpkg) = installed_tool("dpkg") else {
-        return figure("order of Debian's versions", "SKIPPED, dpkg is not installed");
-    };
+    let Some(dpkg) = require_tool("dpkg") else { return };
     let (mut urls, mut affected, mut expected) = (Vec::new(), Vec::new(), Vec::new());
     for number in 0..PAIRS {
         let [installed, fixed] = similar_versions();

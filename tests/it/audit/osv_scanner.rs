@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use cratekeeper_tests::{
     ClientNetwork, ImageContent, OsvDatabase, OsvReport, PackageUser, Setup, Tar, figure,
-    installed_tool, small_debian, wait_until, zip,
+    installed_tool, require, small_debian, wait_until, zip,
 };
 use flate2::Compression;
 use flate2::write::ZlibEncoder;
@@ -18,7 +18,6 @@ use tokio::process::Command;
 use super::worker::start_worker;
 use super::{Registry, image_of_layers, settled_audit};
 
-const WHAT: &str = "findings of osv-scanner";
 const STATUS: &str = "var/lib/dpkg/status";
 /// One package of each ecosystem, each with its version in the image, and a later one. The Go program is the test suite for images.
 const PACKAGES: [(&str, &str, &str, &str); 6] = [
@@ -56,14 +55,12 @@ type Findings = BTreeSet<(String, String)>;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn findings_equal_those_of_osv_scanner() {
-    let Some(debian) = small_debian() else {
-        return figure(WHAT, "SKIPPED, there is no Debian base: run scripts/setup");
-    };
+    let Some(debian) = require("debian-python", small_debian()) else { return };
     let osv = OsvDatabase::start().await;
     let mut expected = add_package_reports(&osv);
     let registry = Registry::start_on(Setup::nodes(3), osv).await;
     let (scratch, programs) = (&registry.cluster.scratch, ["syft", "osv-scanner", "conformance"]);
-    let Some(network) = ClientNetwork::new(scratch, WHAT, &programs).await else {
+    let Some(network) = ClientNetwork::new(scratch, &programs).await else {
         return;
     };
 

@@ -50,7 +50,7 @@ for name in sys.argv[1:]:
 async fn sboms_of_real_tools_are_read() {
     let registry = Registry::start(3).await;
     let (scratch, programs) = (&registry.cluster.scratch, ["syft", "trivy", "npm", "uv", "mvn"]);
-    let Some(network) = ClientNetwork::new(scratch, "SBOMs of real tools", &programs).await else {
+    let Some(network) = ClientNetwork::new(scratch, &programs).await else {
         return;
     };
     let plain = network.user("ci").with("SYFT_CHECK_FOR_APP_UPDATE", "false");

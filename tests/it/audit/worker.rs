@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use cratekeeper_tests::{
-    Client, ImageContent, Process, Scratch, Setup, Tar, cratekeeper, cyclonedx, digest_of, figure,
-    free_port, gzip, installed_tool, wait_for, wait_until,
+    Client, ImageContent, Process, Scratch, Setup, Tar, cratekeeper, cyclonedx, digest_of,
+    free_port, gzip, installed_tool, require_tools, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 use tokio::process::{Child, Command};
@@ -184,11 +184,7 @@ pub(super) fn syft_folder() -> PathBuf {
 }
 
 pub(super) fn has_syft() -> bool {
-    let is_installed = installed_tool("syft").is_some();
-    if !is_installed {
-        figure("lists of images", "SKIPPED, syft is not installed (run scripts/setup)");
-    }
-    is_installed
+    require_tools(&["syft"])
 }
 
 async fn worker_token(admin: &Client) -> String {

@@ -5,12 +5,12 @@ use std::process::Command;
 
 use cratekeeper_domain::TokenText;
 use cratekeeper_tests::chart::{Helm, chart_directory};
-use cratekeeper_tests::{Scratch, installed_tool, workspace};
+use cratekeeper_tests::{Scratch, require_tool, workspace};
 use serde_json::json;
 
 #[test]
 fn the_readme_creates_a_valid_token_without_a_cluster() {
-    let Some(helm) = installed_tool("helm") else { return };
+    let Some(helm) = require_tool("helm") else { return };
     let readme = fs::read_to_string(chart_directory().join("README.md")).unwrap();
     let line = readme.lines().find(|line| line.contains("> admin-token")).expect("a command");
     let scratch = Scratch::new();

@@ -163,7 +163,7 @@ impl Upstreams {
     /// Runs all clients on a new machine that reaches only this registry. Returns `None` if one is not installed.
     pub(super) async fn install(&self, cluster: &Cluster) -> Option<()> {
         let programs = ["npm", "uv", "mvn", "javac", "go", "bundle"];
-        let created = ClientNetwork::new(&cluster.scratch, "closed registries", &programs).await?;
+        let created = ClientNetwork::new(&cluster.scratch, &programs).await?;
         let network = created.with(&cluster.public_url);
         let skopeo = PROGRAMS.iter().find(|program| program.name == "skopeo")?;
         let puller = skopeo.user(&skopeo.path()?, &cluster.scratch, "alice", cluster.host());

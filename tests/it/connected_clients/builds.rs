@@ -2,7 +2,7 @@
 
 use cratekeeper_tests::{
     ClientNetwork, MavenUpstream, NpmUpstream, Package, PackageUser, Reply, ScriptedServer,
-    Upstream,
+    Upstream, require_tools,
 };
 use serde_json::json;
 
@@ -13,7 +13,7 @@ async fn manifests_name_a_second_registry_and_downloads_use_its_mirror() {
     let vendor = Upstream::start().await;
     vendor.add(&Package::new("vend-core", "1.0.0"));
     let cluster = closed().set("upstream.vendor", vendor.settings()).start().await;
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, "a vendor", &["cargo"]).await else {
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["cargo"]).await else {
         return;
     };
     let network = empty.with(&cluster.public_url);
@@ -43,8 +43,7 @@ async fn cargo_keeps_its_builds_and_its_checks_for_yanked_crates() {
     upstream
         .write_file("old", &upstream.file("old").replace(r#""yanked":false"#, r#""yanked":true"#));
     let cluster = closed().set("upstream.crates-io", upstream.settings()).start().await;
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, "cargo's cache", &["cargo"]).await
-    else {
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["cargo"]).await else {
         return;
     };
     let network = empty.with(&cluster.public_url);
@@ -66,7 +65,7 @@ async fn cargo_keeps_its_builds_and_its_checks_for_yanked_crates() {
         job.ok(&build).await.says(&["Fresh pad"]);
     }
 
-    if ClientNetwork::has("yanked crates", &["cargo-deny", "cargo-audit", "git"]) {
+    if require_tools(&["cargo-deny", "cargo-audit", "git"]) {
         for (name, connect) in [("job", ENV), ("laptop", &format!("{SETUP} cargo"))] {
             yanked_crates_fail_the_checks(&user_of(&network, name, &cluster), connect).await;
         }
@@ -112,7 +111,7 @@ async fn maven_keeps_its_other_repositories_in_any_encoding_and_folder() {
         .set("upstream.npm", npm.settings())
         .start()
         .await;
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, "Maven", &["mvn", "npm"]).await else {
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["mvn", "npm"]).await else {
         return;
     };
     let url = house.settings()["index"].as_str().expect("a URL").to_owned();
@@ -160,7 +159,7 @@ async fn setup_sends_no_client_to_a_mirror_that_cannot_serve() {
         .set("policy.osv", firewall.url())
         .start()
         .await;
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, "broken mirrors", &[]).await else {
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &[]).await else {
         return;
     };
     let network = empty.with(&cluster.public_url);

@@ -156,7 +156,7 @@ impl Office {
         let mut certificates = None;
         let prepare = |cluster: &mut Cluster| certificates = upstreams.map(|_| secure(cluster));
         let cluster = setup.start_with(prepare).await;
-        let network = ClientNetwork::new(&cluster.scratch, "connected clients", programs).await?;
+        let network = ClientNetwork::new(&cluster.scratch, programs).await?;
 
         publish_private_packages(&cluster.admin()).await;
         Some(Office {

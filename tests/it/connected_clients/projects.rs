@@ -1,6 +1,6 @@
 //! For each client, a project that needs the private package `kit` and the public package `pad`. None contains the URL of the registry.
 
-use cratekeeper_tests::{PackageUser, figure};
+use cratekeeper_tests::{PackageUser, omit_client};
 
 pub(super) struct Project {
     pub(super) client: &'static str,
@@ -83,13 +83,12 @@ impl Project {
         Project { client, outcome: "connected", file, commands }
     }
 
-    /// Reports a client that is missing as skipped.
+    /// Reports a missing client as omitted. The office has already checked for the required ones.
     pub(super) async fn is_installed(&self, user: &PackageUser) -> bool {
         let program = self.commands.split(' ').next().unwrap_or_default();
         let is_installed = user.run(&format!("command -v {program}")).await.success;
         if !is_installed {
-            let what = format!("setup with {}", self.client);
-            figure(&what, "SKIPPED, it is not installed");
+            omit_client(program);
         }
         is_installed
     }

@@ -26,8 +26,7 @@ fn received(server: &ScriptedServer) -> Vec<String> {
 async fn cargo_tells_two_registries_with_one_name_apart() {
     let (cluster, other) = tokio::join!(closed().start(), stranger());
     cluster.admin().publish(&Package::new("kit", "1.0.0")).await.expect_ok("a crate");
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, "cargo's tokens", &["cargo"]).await
-    else {
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["cargo"]).await else {
         return;
     };
     let network = empty.with(&cluster.public_url).with(&other.url());
@@ -71,7 +70,7 @@ async fn python_and_yarn_send_no_token_to_another_server() {
         .start()
         .await;
     let programs = ["pip", "uv", "yarn4"];
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, "other tokens", &programs).await else {
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &programs).await else {
         return;
     };
     let network = empty.with(&cluster.public_url).with(&other.url());

@@ -42,7 +42,7 @@ impl Registries {
         let (company, trial) = tokio::join!(mirroring.start(), plain().start());
         trial.admin().publish(&Package::new("kit", "1.0.0")).await.expect_ok("a crate");
 
-        let empty = ClientNetwork::new(&company.scratch, "trials", &["cargo"]).await?;
+        let empty = ClientNetwork::new(&company.scratch, &["cargo"]).await?;
         let network = empty.with(&company.public_url).with(&trial.public_url);
         Some(Registries { company, trial, network, _upstreams: (crates, npm, python, maven) })
     }

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use cratekeeper_tests::{
-    Client, Cluster, Process, Tar, figure, installed_tool, pages, serving_images, small_index,
-    wait_until,
+    Client, Cluster, Process, Tar, figure, pages, require_root, require_tools, serving_images,
+    small_index, wait_until,
 };
 use tokio::process::Command;
 
@@ -93,11 +93,7 @@ impl Drop for Run {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_with_a_store_get_back_what_they_pushed() {
-    if let Some(missing) = PROGRAMS.iter().find(|name| installed_tool(name).is_none()) {
-        figure(
-            "images with daemons",
-            format!("SKIPPED, {missing} is not installed (run scripts/setup)"),
-        );
+    if !(require_root() && require_tools(&PROGRAMS)) {
         return;
     }
     let cluster = serving_images(1).start().await;

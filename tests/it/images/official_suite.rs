@@ -1,7 +1,7 @@
 //! The official conformance suite for registries of container images.
 
 use cratekeeper_tests::{
-    Cluster, S3Server, Scratch, figure, installed_tool, prove_time, serving_images,
+    Cluster, S3Server, Scratch, figure, prove_time, require_tool, serving_images,
 };
 use serde_json::Value;
 use tokio::process::Command;
@@ -42,11 +42,7 @@ async fn the_official_suite_passes_completely_on_three_nodes() {
 
 async fn run(cluster: &Cluster, place: &str) {
     let what = format!("official suite for images {place}");
-    let Some(program) = installed_tool("conformance") else {
-        let why = "SKIPPED, it is not installed (scripts/setup installs it where Go is)";
-        figure(&what, why);
-        return;
-    };
+    let Some(program) = require_tool("conformance") else { return };
     let admin = cluster.admin();
     let client = admin.publisher_of("suite", &["image:conformance/*"]).await;
     let results = cluster.scratch.path().join("results");

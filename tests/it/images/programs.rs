@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use cratekeeper_tests::{Outcome, Scratch, figure, installed_tool};
+use cratekeeper_tests::{Outcome, Scratch, require_tool};
 use tokio::process::Command;
 
 /// A program and the arguments of its commands. `HOST`, `IMAGE`, `DIRECTORY`, `USER` and `SECRET` are replaced.
@@ -49,14 +49,9 @@ pub(crate) struct User<'a> {
 }
 
 impl Program {
-    /// The path of the program. If Go was missing when the tools were installed, a figure reports that nothing was checked.
+    /// The path of the program. If Go was missing when the tools were installed, the test is skipped.
     pub(crate) fn path(&self) -> Option<PathBuf> {
-        let path = installed_tool(self.name);
-        if path.is_none() {
-            let why = "SKIPPED, it is not installed (scripts/setup installs it where Go is)";
-            figure(&format!("images with {}", self.name), why);
-        }
-        path
+        require_tool(self.name)
     }
 
     /// Begins to use the program without credentials.

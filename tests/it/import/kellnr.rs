@@ -4,7 +4,7 @@ use std::fs;
 use std::net::TcpStream;
 
 use cratekeeper_tests::{
-    Cargo, Client, Package, Process, Setup, figure, free_port, installed_tool, wait_until,
+    Cargo, Client, Package, Process, Setup, free_port, require_tool, wait_until,
 };
 
 use super::import;
@@ -14,10 +14,7 @@ const TOKEN: &str = "importedimportedimportedimported";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_real_kellnr_is_imported_completely() {
-    let Some(program) = installed_tool("kellnr-debug") else {
-        figure("import from Kellnr", "skipped: it is not installed");
-        return;
-    };
+    let Some(program) = require_tool("kellnr-debug") else { return };
     let port = free_port();
     let index = format!("sparse+http://127.0.0.1:{port}/api/v1/crates/");
     let mut cluster =

@@ -98,9 +98,7 @@ async fn apt_crane_and_prefetch_wait_for_a_slow_upstream() {
         .set("upstream.hub", hub.settings())
         .set("upstream.vendor", crates.settings());
     let cluster = setup.start().await;
-    let Some(empty) =
-        ClientNetwork::new(&cluster.scratch, "slow upstreams", &["apt", "crane"]).await
-    else {
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["apt", "crane"]).await else {
         return;
     };
     let (url, token) = (&cluster.public_url, &cluster.admin_token);

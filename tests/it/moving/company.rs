@@ -34,8 +34,7 @@ impl Company {
         let scratch = Scratch::new();
         let mut programs = [product.programs(), plan.programs].concat();
         programs.extend(plan.projects.iter().map(|project| project.client));
-        let what = format!("the switch from {product:?}");
-        let network = ClientNetwork::new(&scratch, &what, &programs).await?;
+        let network = ClientNetwork::new(&scratch, &programs).await?;
         let old = OldRegistry::start(product, &scratch).await;
         let cluster = setup.start_in(scratch).await;
         Some(Company {

@@ -19,7 +19,7 @@ const FREE_KIB: u64 = RESERVE_KIB + 20 * 1024;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_nearly_full_volume_refuses_only_uploads() {
-    if !is_available("uploads to a small volume") {
+    if !is_available() {
         return;
     }
     let (mut mounted, debian) = (None, FileServer::start().await);

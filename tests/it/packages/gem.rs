@@ -19,7 +19,7 @@ impl Registry {
             .set("packages.formats", vec!["gem"])
             .set("registry.read_access", read_access);
         let cluster = setup.start().await;
-        let network = ClientNetwork::new(&cluster.scratch, "Ruby gems", &["gem", "bundle"]).await?;
+        let network = ClientNetwork::new(&cluster.scratch, &["gem", "bundle"]).await?;
         let admin = cluster.admin();
         admin.publisher("alice").await;
         let token = json!({"name": "gems", "scopes": cratekeeper_tests::PUBLISHER_SCOPES, "crates": ["gem:*"]});

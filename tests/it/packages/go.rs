@@ -39,7 +39,7 @@ impl Registry {
         };
         let cluster = setup.start_with(prepare).await;
         let programs = ["go", "git", "curl"];
-        let network = ClientNetwork::new(&cluster.scratch, "Go modules", &programs).await?;
+        let network = ClientNetwork::new(&cluster.scratch, &programs).await?;
         let admin = cluster.admin();
         admin.publisher("alice").await;
         let token = json!({"name": "modules", "scopes": PUBLISHER_SCOPES, "crates": ["go:*"]});

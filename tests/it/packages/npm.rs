@@ -61,7 +61,7 @@ async fn the_npm_guide_leads_to_one_url() {
     let public = NpmUpstream::start().await;
     public.add(&is_odd());
     let cluster = mirroring_npm(1, &public).start().await;
-    let network = ClientNetwork::new(&cluster.scratch, "npm with one URL", &["npm"]).await;
+    let network = ClientNetwork::new(&cluster.scratch, &["npm"]).await;
     let Some(network) = network else { return };
     let token = cluster.admin().publisher_of("alice", &["npm:@acme/*"]).await;
     let only_registry = network.with(&cluster.public_url);
@@ -82,7 +82,7 @@ fn is_odd() -> NpmPackage {
 #[tokio::test(flavor = "multi_thread")]
 async fn npm_clients_publish_and_install() {
     let cluster = serving_npm(1).start().await;
-    let network = ClientNetwork::new(&cluster.scratch, "npm", &["npm"]).await;
+    let network = ClientNetwork::new(&cluster.scratch, &["npm"]).await;
     let Some(network) = network else { return };
     let public = NpmUpstream::start().await;
     public.add(&is_odd());
@@ -146,7 +146,7 @@ async fn npm_clients_publish_and_install() {
 #[tokio::test(flavor = "multi_thread")]
 async fn lock_files_survive_a_yank() {
     let cluster = serving_npm(1).start().await;
-    let network = ClientNetwork::new(&cluster.scratch, "npm, lock files", &["npm"]).await;
+    let network = ClientNetwork::new(&cluster.scratch, &["npm"]).await;
     let Some(network) = network else { return };
     let network = network.with(&cluster.public_url);
     let client = cluster.admin().publisher_of("alice", &["npm:@acme/*"]).await;

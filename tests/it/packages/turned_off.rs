@@ -50,7 +50,7 @@ async fn clients_show_how_to_turn_on_their_format() {
     assert!(page.contains("</html>") && page.contains("does not serve gems"), "{page}");
 
     let programs = COMMANDS.map(|(program, _, _)| program);
-    let network = ClientNetwork::new(&cluster.scratch, "formats that are off", &programs).await;
+    let network = ClientNetwork::new(&cluster.scratch, &programs).await;
     let Some(network) = network else { return };
     let network = network.with(&cluster.public_url);
     for (program, command, message) in COMMANDS {

@@ -22,7 +22,7 @@ async fn own_files_work_in_commands_pages_and_webhooks() {
         .set("registry.read_access", "authenticated")
         .set("webhook.ci", receiver.settings());
     let cluster = setup.start().await;
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, "plain files", &["curl"]).await else {
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["curl"]).await else {
         return;
     };
     let network = empty.with(&cluster.public_url);

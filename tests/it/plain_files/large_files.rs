@@ -17,7 +17,7 @@ const MORE_MEMORY_MAX: u64 = 100 << 20;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn large_files_need_little_memory() {
-    if !is_available("large plain files") {
+    if !is_available() {
         return;
     }
     let scratch = Scratch::new();

@@ -116,9 +116,7 @@ async fn curl_uploads_downloads_and_verifies() {
     assert!(asked.status == 401 && challenge.starts_with("Basic"), "{asked:?}");
 
     let programs = ["curl", "sha256sum"];
-    let Some(network) =
-        ClientNetwork::new(&cluster.scratch, "own files with curl", &programs).await
-    else {
+    let Some(network) = ClientNetwork::new(&cluster.scratch, &programs).await else {
         return;
     };
     let connected = network.with(&cluster.public_url);

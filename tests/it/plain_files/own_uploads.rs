@@ -72,7 +72,7 @@ async fn only_complete_and_allowed_uploads_are_stored() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_leaves_the_reserve_of_the_volume_free() {
-    if !is_available("a plain file on a small volume") {
+    if !is_available() {
         return;
     }
     let mut disk = None;

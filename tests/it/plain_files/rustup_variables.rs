@@ -16,7 +16,7 @@ async fn only_the_token_of_a_job_goes_into_the_url_for_rustup() {
         .set("upstream.rust", upstream.settings(Some("rustup")));
     let company = Company::with(setup.start().await, services).await;
     let (cluster, url) = (&company.cluster, &company.cluster.public_url);
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, "rustup", &[]).await else {
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &[]).await else {
         return;
     };
     let network = empty.with(url);

@@ -1,16 +1,16 @@
 //! Power failures after a node has stored public files. It copies small ones into the store, and links large ones.
 
-use cratekeeper_tests::{MavenUpstream, UpstreamFault, mirroring_maven, seed};
+use cratekeeper_tests::{MavenUpstream, PoweredDisk, UpstreamFault, mirroring_maven, seed};
 use fastrand::Rng;
 
-use super::{Cuts, OnDisks, skipped};
+use super::{Cuts, OnDisks};
 use crate::public_maven::get;
 
 const LIB: &str = "org.example:lib:1.0";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn recorded_public_files_survive_a_power_cut() {
-    if skipped("power cuts with public files") {
+    if !PoweredDisk::is_available() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts with public files"));

@@ -38,7 +38,7 @@ async fn audits_send_no_private_name() {
     }
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
-    let Some(office) = Office::open(&cluster, "audits").await else {
+    let Some(office) = Office::open(&cluster).await else {
         return;
     };
     let author = office.user("author", &cluster.admin_token);
@@ -68,7 +68,7 @@ async fn npm_audit_fix_installs_the_fix() {
     upstream.add(&NpmPackage::new("left-pad", "1.0.1"));
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
-    let Some(office) = Office::open(&cluster, "npm audit fix").await else {
+    let Some(office) = Office::open(&cluster).await else {
         return;
     };
     let alice = office.user("alice", &cluster.admin_token);
@@ -86,7 +86,7 @@ async fn without_advisories_audits_fail_and_installs_stay_quiet() {
     let upstream = NpmUpstream::start().await;
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
     let cluster = mirroring_npm(1, &upstream).start().await;
-    let Some(office) = Office::open(&cluster, "audits without advisories").await else {
+    let Some(office) = Office::open(&cluster).await else {
         return;
     };
     for (program, audit) in AUDITS {

@@ -41,17 +41,13 @@ pub(crate) struct Office {
 
 impl Office {
     /// Returns `None` if clients cannot run on this machine.
-    pub(crate) async fn open(cluster: &Cluster, what: &str) -> Option<Office> {
-        Office::open_with(cluster, what, &PROGRAMS.map(|program| program.name)).await
+    pub(crate) async fn open(cluster: &Cluster) -> Option<Office> {
+        Office::open_with(cluster, &PROGRAMS.map(|program| program.name)).await
     }
 
     /// Like `open`, for a test that needs only these programs.
-    pub(crate) async fn open_with(
-        cluster: &Cluster,
-        what: &str,
-        programs: &[&str],
-    ) -> Option<Office> {
-        let network = ClientNetwork::new(&cluster.scratch, what, programs).await?;
+    pub(crate) async fn open_with(cluster: &Cluster, programs: &[&str]) -> Option<Office> {
+        let network = ClientNetwork::new(&cluster.scratch, programs).await?;
         Some(Office {
             network: network.with(&cluster.public_url),
             registry: format!("{}/npm/", cluster.public_url),

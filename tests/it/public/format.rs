@@ -19,7 +19,7 @@ async fn clients_write_the_same_lock_files_as_without_the_mirror() {
     let upstream = NpmUpstream::start().await;
     add_packages(&upstream);
     let cluster = mirroring_npm(1, &upstream).start().await;
-    let Some(inside) = Office::open(&cluster, "lock files of public packages").await else {
+    let Some(inside) = Office::open(&cluster).await else {
         return;
     };
     let office = inside.with(&upstream.url());

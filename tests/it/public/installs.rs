@@ -28,7 +28,7 @@ async fn npm_clients_install_public_packages() {
     add_packages(&upstream);
     let setup = mirroring_npm(3, &upstream).set("registry.read_access", "authenticated");
     let mut cluster = setup.balanced().quick_elections().start().await;
-    let Some(office) = Office::open(&cluster, "public packages").await else {
+    let Some(office) = Office::open(&cluster).await else {
         return;
     };
     let admin = cluster.admin();

@@ -34,7 +34,7 @@ async fn no_publisher_takes_a_public_name() {
         }
     }
 
-    let Some(office) = Office::open(&cluster, "forks of public packages").await else {
+    let Some(office) = Office::open(&cluster).await else {
         return;
     };
     let user = office.user("mallory", mallory.token());
@@ -92,7 +92,7 @@ async fn no_list_mixes_two_owners() {
     strangers_add_nothing_to_our_names(&cluster, &upstream).await;
     a_name_changes_its_owner_completely(&cluster, &upstream).await;
 
-    let Some(office) = Office::open(&cluster, "owners of names").await else {
+    let Some(office) = Office::open(&cluster).await else {
         return;
     };
     let user = office.user("alice", &cluster.admin_token);

@@ -13,7 +13,7 @@ async fn builds_continue_without_the_upstream() {
     let upstream = NpmUpstream::start().await;
     let setup = mirroring_npm(3, &upstream).balanced();
     let mut cluster = setup.quick_elections().start().await;
-    let Some(office) = Office::open(&cluster, "builds without the upstream").await else {
+    let Some(office) = Office::open(&cluster).await else {
         return;
     };
     let frame = NpmPackage::new("frame", "2.0.0").field("dependencies", json!({"left-pad": "^1"}));

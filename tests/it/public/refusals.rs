@@ -17,7 +17,7 @@ async fn refusals_name_their_rule() {
     let upstream = NpmUpstream::start().await;
     let setup = mirroring_npm(3, &upstream).balanced();
     let mut cluster = setup.start().await;
-    let Some(office) = Office::open(&cluster, "refused public packages").await else {
+    let Some(office) = Office::open(&cluster).await else {
         return;
     };
     set_policy(&cluster, &[YOUNG]).await;

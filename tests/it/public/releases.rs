@@ -181,7 +181,7 @@ async fn npm_installs_whole_releases_and_locks_no_warning() {
     }
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
-    let Some(office) = Office::open_with(&cluster, "whole releases", &[NPM.name]).await else {
+    let Some(office) = Office::open_with(&cluster, &[NPM.name]).await else {
         return;
     };
 

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use cratekeeper_tests::chart::Helm;
 use cratekeeper_tests::{
     Cluster, ImageContent, ImageUpstream, Outcome, SampleImage, UpstreamFault, digest_of, figure,
-    installed_tool, mirroring_images, small_image, wait_until, workspace,
+    installed_tool, mirroring_images, omit_client, small_image, wait_until, workspace,
 };
 use tokio::process::Command;
 
@@ -171,8 +171,7 @@ fn helm_renders_the_chart(cluster: &Cluster) {
 /// Pulls and unpacks the images under their public names, as Kubernetes does.
 async fn containerd_follows_the_guide(cluster: &Cluster, public: &str, samples: &[SampleImage]) {
     if installed_tool("containerd").is_none() {
-        let why = "SKIPPED, it is not installed (run scripts/setup)";
-        return figure("public images with containerd", why);
+        return omit_client("containerd");
     }
     let guide = fs::read_to_string(workspace().join("docs/formats/kubernetes-images.md"));
     let text = guide.expect("there is a guide");

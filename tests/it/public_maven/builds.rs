@@ -32,7 +32,7 @@ async fn builds(program: &str, goals: &str) -> Option<Cluster> {
     add_artifacts(&upstream);
     let setup = mirroring_maven(3, &upstream).set("registry.read_access", "authenticated");
     let mut cluster = setup.balanced().quick_elections().start().await;
-    let isolated = ClientNetwork::new(&cluster.scratch, "Maven", &[program, "javac"]).await?;
+    let isolated = ClientNetwork::new(&cluster.scratch, &[program, "javac"]).await?;
     let network = isolated.with(&cluster.public_url);
     let admin = cluster.admin();
     deploy(&admin, "com.acme:kit:1.0", &["org.example:Base:2.0"]).await;

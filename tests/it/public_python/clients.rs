@@ -62,9 +62,8 @@ impl Office {
     /// Returns `None` if these clients cannot run on this machine.
     pub(crate) async fn open(cluster: &Cluster, programs: &[Program]) -> Option<Office> {
         let mut names: Vec<&str> = programs.iter().map(|program| program.name).collect();
-        let what = format!("public Python packages with {}", names.join(", "));
         names.push(UV.name);
-        let network = ClientNetwork::new(&cluster.scratch, &what, &names).await?;
+        let network = ClientNetwork::new(&cluster.scratch, &names).await?;
         Some(Office {
             network: network.with(&cluster.public_url),
             index: format!("{}/pypi/simple/", cluster.public_url),

@@ -89,8 +89,7 @@ async fn a_recall_finds_releases_of_jobs_with_warm_caches() {
     let setup = services.setup(3).balanced().quick_elections();
     let mirroring = setup.set("upstream.crates-io", crates.settings());
     let (mut company, calendar) = Calendar::start(mirroring, services).await;
-    let Some(office) = Office::open_with(&company.cluster, "recall", &["npm", "buildah"]).await
-    else {
+    let Some(office) = Office::open_with(&company.cluster, &["npm", "buildah"]).await else {
         return;
     };
     let debug = company.public("debug", "4.4.2");
@@ -138,7 +137,7 @@ async fn an_audit_shows_what_a_cache_hides() {
     let services = Services::start().await;
     let setup = services.setup(3).balanced();
     let (company, _calendar) = Calendar::start(setup, services).await;
-    let Some(office) = Office::open_with(&company.cluster, "recall", &["npm"]).await else {
+    let Some(office) = Office::open_with(&company.cluster, &["npm"]).await else {
         return;
     };
     company.public("debug", "4.4.2");
@@ -204,8 +203,7 @@ async fn maven_releases_of_jobs_with_warm_caches_are_found() {
     let (mut company, calendar) = Calendar::start(with_plugins, services).await;
     let cluster = &company.cluster;
     let programs = ["mvn", "mvn4"];
-    let Some(closed) = ClientNetwork::new(&cluster.scratch, "recall for Maven", &programs).await
-    else {
+    let Some(closed) = ClientNetwork::new(&cluster.scratch, &programs).await else {
         return;
     };
     let network = closed.with(&cluster.public_url).with(&plugins.url());

@@ -19,7 +19,7 @@ async fn the_first_ten_minutes_work_as_written() {
     let services = Services::start().await;
     let (company, _calendar) = Calendar::start(services.setup(1), services).await;
     let (cluster, admin) = (&company.cluster, company.cluster.admin());
-    let Some(network) = ClientNetwork::new(&cluster.scratch, "recall", &["script"]).await else {
+    let Some(network) = ClientNetwork::new(&cluster.scratch, &["script"]).await else {
         return;
     };
     let (debug, job) = (company.public("debug", "4.4.2"), company.job("gitlab:shop/api"));

@@ -13,8 +13,7 @@ async fn images_on_affected_images_are_found() {
     let services = Services::start().await;
     let setup = services.setup(3).balanced();
     let (company, _calendar) = Calendar::start(setup, services).await;
-    let Some(office) = Office::open_with(&company.cluster, "recall", &["npm", "buildah"]).await
-    else {
+    let Some(office) = Office::open_with(&company.cluster, &["npm", "buildah"]).await else {
         return;
     };
     company.public("debug", "4.4.2");

@@ -3,8 +3,8 @@
 use std::process::Stdio;
 
 use cratekeeper_tests::{
-    Cli, Client, Cluster, Gem, NpmPackage, Outcome, Package, Setup, Wheel, amount, figure,
-    installed_tool, serving_images, small_image, small_index,
+    Cli, Client, Cluster, Gem, NpmPackage, Outcome, Package, Setup, Wheel, amount, require_tool,
+    serving_images, small_image, small_index,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -237,9 +237,7 @@ pub(crate) async fn blocks_cover_platforms(cluster: &Cluster) {
 }
 
 async fn skopeo_prints_the_reason(cluster: &Cluster) {
-    let Some(skopeo) = installed_tool("skopeo") else {
-        return figure("blocked images with skopeo", "SKIPPED, it is not installed");
-    };
+    let Some(skopeo) = require_tool("skopeo") else { return };
     let (host, home) = (cluster.public_url.trim_start_matches("http://"), cluster.scratch.path());
     let mut command = Command::new(skopeo);
     command

@@ -37,6 +37,13 @@ async fn an_upgrade_changes_no_recall_and_no_denial() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn upgrades_from_0_5_0_change_no_recall_and_no_denial() {
+    if let Some(older) = older_release("0.5.0") {
+        upgrade_and_compare(&older, Value::to_string).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn upgrades_from_0_4_0_change_no_recall_and_no_denial() {
     if let Some(older) = older_release("0.4.0") {
         upgrade_and_compare(&older, in_new_words).await;

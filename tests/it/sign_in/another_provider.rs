@@ -8,8 +8,7 @@ use super::{assert_signed_in, wait_for_login};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_sign_in_with_the_provider_of_others() {
-    let name = "provider_of_others";
-    let Some(bridge) = lab::bridge(name) else {
+    let Some(bridge) = lab::bridge() else {
         return;
     };
     let [client, secret] = ExampleProvider::CLIENT;

@@ -51,7 +51,7 @@ async fn no_alert_fires_for_an_idle_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn alerts_fire_for_restarts_elections_and_a_full_disk() {
-    if !lab::is_available("alerts for a full disk") {
+    if !lab::is_available() {
         return;
     }
     let mut mounted = None;

@@ -249,7 +249,7 @@ async fn dependencies_of_kept_versions_resolve() {
     assert_eq!(calendar.versions("maven:com.acme:app-parent").await, ["1.2.0"]);
     let programs = ["npm", "node", "pip", "mvn", "go", "bundle"];
     let scratch = &calendar.cluster.scratch;
-    if let Some(isolated) = ClientNetwork::new(scratch, "dependencies", &programs).await {
+    if let Some(isolated) = ClientNetwork::new(scratch, &programs).await {
         let network = isolated.with(&url);
         join_all(INSTALLS.map(|client| install(&network, &url, client))).await;
     }

@@ -73,7 +73,7 @@ async fn quotas_name_the_way_out() {
     let (mut calendar, receiver) = start().await;
     let cluster = &calendar.cluster;
     let programs = ["npm", "twine", "uv", "mvn", "gem"];
-    let Some(network) = ClientNetwork::new(&cluster.scratch, "quotas", &programs).await else {
+    let Some(network) = ClientNetwork::new(&cluster.scratch, &programs).await else {
         return;
     };
     let alice = member(cluster).await;

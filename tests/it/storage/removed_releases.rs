@@ -2,7 +2,7 @@
 
 use cratekeeper_tests::{
     Client, FORMATS, ImageContent, Setup, kit_address, older_release, path_text, prerelease,
-    previous_release, sample_id, small_image, small_index,
+    sample_id, small_image, small_index,
 };
 use reqwest::Method;
 use time::{Date, Duration};

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 use cratekeeper_tests::{Outcome, Scratch, test_name, workspace};
+use insta::assert_snapshot;
 
 use super::read;
 
@@ -80,13 +81,65 @@ fn a_run_that_ends_early_never_reports_success() {
     }
 }
 
-#[test]
-fn the_summary_names_skipped_tests() {
-    let run =
-        bash(". scripts/test-report; begin_report; part one echo 'figure: go: SKIPPED, no Go'");
+/// Returns the summary of a run of one test that needs dpkg, on a machine without it.
+fn run_without_dpkg(absent: &str) -> (bool, String) {
+    let run = bash(&format!(
+        ". scripts/test-report; begin_report
+         part one env PATH=/none CRATEKEEPER_ABSENT={absent} \"$1\" --show-output ordered_like_dpkg"
+    ));
+    let (_, summary) = run.stdout.split_once("in all\n").expect("a run ends with a summary");
+    (run.success, summary.to_owned())
+}
 
-    let skipped = "== skipped\n  go: SKIPPED, no Go\n";
-    assert!(run.stdout.contains(skipped), "{}", run.stdout);
+#[test]
+fn a_missing_tool_fails_the_run() {
+    let (success, summary) = run_without_dpkg("npm,dpkg-deb");
+
+    assert!(!success);
+    assert!(summary.contains("cannot run this test without `dpkg`"), "{summary}");
+}
+
+#[test]
+fn a_skipped_test_does_not_count_as_passed() {
+    let (success, summary) = run_without_dpkg("npm,dpkg");
+
+    assert!(success);
+    assert_snapshot!(summary, @r"
+    == not checked
+      skipped test: audit::advisories::versions_are_ordered_like_dpkg, without dpkg
+    test result: 0 passed; 0 failed; 1 skipped
+    ");
+}
+
+#[test]
+fn lints_fail_only_with_the_rust_that_ci_names() {
+    let lint = |version: &str| {
+        bash(&format!(
+            "rustc() {{ echo rustc {version}.0; }}; clippy-driver() {{ :; }}
+             cargo() {{ echo 'warning: `kit` (lib) generated 1 warning'; }}
+             export -f rustc clippy-driver cargo; scripts/linted build"
+        ))
+    };
+    let ours = env!("CARGO_PKG_RUST_VERSION");
+
+    assert!(!lint(ours).success);
+    assert!(lint("1.200").success);
+    let workflow = read(&workspace().join(".github/workflows/ci.yml"));
+    assert!(workflow.contains(&format!("image: rust:{ours}-")), "CI would deny no lint");
+}
+
+#[test]
+fn unreachable_advisories_hide_no_other_check() {
+    let run = bash(
+        "timeout() { false; }; cargo-deny() { echo \"$@\"; false; }
+         export -f timeout cargo-deny; GITHUB_ACTIONS= scripts/check-dependencies",
+    );
+
+    assert!(!run.success);
+    assert_snapshot!(run.stdout, @r"
+    skipped check: advisories of our dependencies, because RustSec's database cannot be fetched
+    --locked check bans licenses sources
+    ");
 }
 
 #[test]

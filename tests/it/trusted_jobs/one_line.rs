@@ -31,7 +31,7 @@ async fn a_job_needs_one_line() {
     let cluster = setup.set("upstream.crates-io", crates.settings());
     let mut company = Company::with(cluster.start().await, services).await;
     let (cluster, url) = (&company.cluster, &company.cluster.public_url);
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, "jobs", &["npm", "cargo"]).await else {
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["npm", "cargo"]).await else {
         return;
     };
     let network = empty.with(url);

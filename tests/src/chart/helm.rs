@@ -6,7 +6,7 @@ use std::process::Command;
 use super::chart_directory;
 use super::documents::Rendering;
 use crate::garage::tool;
-use crate::scratch::figure;
+use crate::skip::{omit_client, require};
 
 pub const RELEASE: &str = "crates";
 pub const NAMESPACE: &str = "registry";
@@ -21,17 +21,14 @@ pub struct Helm {
 }
 
 impl Helm {
-    /// The versions that `scripts/setup` installed. If it could not install any (this requires Go), the figures report that nothing
-    /// was checked.
+    /// The versions that `scripts/setup` has installed. Without version 3, the test is skipped.
     pub fn installed() -> Vec<Helm> {
-        let all = ["helm", "helm4"].map(|name| Helm { name, program: tool(name) });
-        let (there, missing): (Vec<Helm>, Vec<Helm>) =
-            all.into_iter().partition(|helm| helm.program.exists());
-        for helm in missing {
-            let why = "SKIPPED, it is not installed (scripts/setup installs it where Go is)";
-            figure(&format!("chart checks with {}", helm.name), why);
+        let [helm3, helm4] = ["helm", "helm4"]
+            .map(|name| Some(Helm { name, program: tool(name) }).filter(|it| it.program.exists()));
+        if helm4.is_none() {
+            omit_client("helm4");
         }
-        there
+        require("helm", helm3).into_iter().chain(helm4).collect()
     }
 
     /// Runs helm. Returns its output, or its error message.

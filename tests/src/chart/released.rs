@@ -6,23 +6,17 @@ use std::process::Command;
 
 use crate::binary::workspace;
 use crate::previous::previous_commit;
-use crate::scratch::{Scratch, figure};
+use crate::scratch::Scratch;
+use crate::skip::require;
 
 const CHART: &str = "deploy/helm/cratekeeper";
 
-/// Unpacks that chart into `scratch`. If the history is not available, prints a message and returns `None`.
+/// Unpacks that chart into `scratch`. If the history is not available, skips the test and returns `None`.
 pub fn released_chart(scratch: &Scratch) -> Option<PathBuf> {
     let commit = previous_commit();
     let archived =
         Command::new("git").current_dir(workspace()).args(["archive", &commit, CHART]).output();
-    let archive = archived.ok().filter(|output| output.status.success());
-    let Some(archive) = archive else {
-        figure(
-            "upgrades from the released chart",
-            format!("skipped: this is no git repository with the commit {commit}"),
-        );
-        return None;
-    };
+    let archive = require("git-history", archived.ok().filter(|output| output.status.success()))?;
     let place = scratch.path().join("released");
     fs::create_dir_all(&place).expect("the test's directory is writable");
     tar::Archive::new(archive.stdout.as_slice()).unpack(&place).expect("git writes a tar");

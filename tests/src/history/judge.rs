@@ -21,7 +21,7 @@ pub fn judge(history: &History, last: &Final, promises: Promises) -> Verdict {
 }
 
 /// Panics with the violations if there are any. Keeps the history in `directory` as `history.jsonl`. To check it again, run `cargo
-/// test --workspace --test it -- a_saved_history` with the path of the file in `CRATEKEEPER_HISTORY`.
+/// test --test it a_saved_history` with the absolute path of the file in `CRATEKEEPER_HISTORY`.
 pub fn assert_sound_in(
     directory: &Path,
     history: &History,

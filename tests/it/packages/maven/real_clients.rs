@@ -65,7 +65,7 @@ impl Registry {
             .set("registry.read_access", "authenticated")
             .set("upstream.maven", upstream);
         let cluster = setup.start().await;
-        let network = ClientNetwork::new(&cluster.scratch, "Maven and Gradle", programs).await?;
+        let network = ClientNetwork::new(&cluster.scratch, programs).await?;
         cluster.admin().publisher("alice").await;
         Some(Registry {
             network: network.with(&cluster.public_url),

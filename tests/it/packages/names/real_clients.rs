@@ -84,7 +84,7 @@ impl Registries {
             .set("packages.maven_fallback", maven.url());
         let cluster = setup.start().await;
         let programs = ["pip", "mvn", "go"];
-        let network = ClientNetwork::new(&cluster.scratch, "public names", &programs).await?;
+        let network = ClientNetwork::new(&cluster.scratch, &programs).await?;
         let urls = [cluster.public_url.clone(), python.url(), maven.url()];
         Some(Registries {
             network: urls.iter().fold(network, |network, url| network.with(url)),

@@ -50,7 +50,7 @@ async fn all_package_managers_understand_each_other() {
     let setup = serving_npm(1).set("issuer.gitlab", gitlab.issuer_settings());
     let cluster = setup.start().await;
     let names = PROGRAMS.map(|program| program.name);
-    let network = ClientNetwork::new(&cluster.scratch, "pnpm and Yarn", &names).await;
+    let network = ClientNetwork::new(&cluster.scratch, &names).await;
     let Some(network) = network else { return };
     let network = network.with(&cluster.public_url);
     let registry = format!("{}/npm/", cluster.public_url);
@@ -123,7 +123,7 @@ async fn install_with_settings(setup: Setup, public: &NpmUpstream, has_upstream:
     let closed = setup.set("registry.read_access", "authenticated");
     let cluster = closed.start().await;
     let names = PROGRAMS.map(|program| program.name);
-    let network = ClientNetwork::new(&cluster.scratch, "pnpm and Yarn in jobs", &names).await;
+    let network = ClientNetwork::new(&cluster.scratch, &names).await;
     let Some(network) = network else { return };
     public.add(&NpmPackage::new("is-odd", "3.0.1"));
     let mut network = network.with(&cluster.public_url);

@@ -22,7 +22,7 @@ async fn python_clients_upload_and_install() {
     let mut cluster = setup.quick_elections().start().await;
     let alice = cluster.admin().publisher_of("alice", &["pypi:*"]).await;
     only_one_spelling_wins(&cluster, &alice).await;
-    let network = ClientNetwork::new(&cluster.scratch, "Python clients", &CLIENTS).await;
+    let network = ClientNetwork::new(&cluster.scratch, &CLIENTS).await;
     let Some(network) = network else {
         return;
     };
@@ -72,7 +72,7 @@ async fn only_one_spelling_wins(cluster: &Cluster, alice: &Client) {
 #[tokio::test(flavor = "multi_thread")]
 async fn lock_files_of_python_survive_a_yank() {
     let cluster = serving_python(1).start().await;
-    let network = ClientNetwork::new(&cluster.scratch, "yanks of Python packages", &CLIENTS).await;
+    let network = ClientNetwork::new(&cluster.scratch, &CLIENTS).await;
     let Some(network) = network else {
         return;
     };
@@ -120,7 +120,7 @@ async fn private_names_win_over_public_ones() {
     }
     a_node_that_lags_does_not_redirect(&cluster, &alice).await;
 
-    let network = ClientNetwork::new(&cluster.scratch, "public Python packages", &CLIENTS).await;
+    let network = ClientNetwork::new(&cluster.scratch, &CLIENTS).await;
     if let Some(network) = network {
         let network = network.with(&cluster.public_url).with(&public.url());
         let user = python_user(&network, "alice", &cluster, &alice);
@@ -205,7 +205,7 @@ pub(crate) async fn a_node_without_a_majority_does_not_redirect(
 async fn poetry_and_maturin_upload_and_install() {
     let cluster = serving_python(1).start().await;
     let programs = ["uv", "poetry", "maturin"];
-    let network = ClientNetwork::new(&cluster.scratch, "Poetry and maturin", &programs).await;
+    let network = ClientNetwork::new(&cluster.scratch, &programs).await;
     let Some(network) = network else {
         return;
     };

@@ -15,7 +15,7 @@ async fn a_newcomer_installs_and_publishes_without_cargo() {
         .set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
     let programs = ["npm", "pip", "uv"];
-    let network = ClientNetwork::new(&cluster.scratch, "copied commands", &programs).await;
+    let network = ClientNetwork::new(&cluster.scratch, &programs).await;
     let Some(network) = network.map(|it| it.with(&cluster.public_url)) else {
         return;
     };

@@ -20,7 +20,7 @@ const UPDATE: &str = "apt-get update --error-on=any";
 #[tokio::test(flavor = "multi_thread")]
 async fn apt_never_sees_a_mixed_index() {
     let scratch = Scratch::new();
-    let Some(unconnected) = ClientNetwork::new(&scratch, "apt", &PROGRAMS).await else {
+    let Some(unconnected) = ClientNetwork::new(&scratch, &PROGRAMS).await else {
         return;
     };
     let states = amount(3, 30);

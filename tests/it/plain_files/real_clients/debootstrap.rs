@@ -2,7 +2,7 @@
 
 use cratekeeper_tests::{
     ClientNetwork, Cluster, FileServer, PackageUser, Scratch, UpstreamFault, debian_archive,
-    figure, mirroring_files, prove_time, serving_files, wait_until,
+    mirroring_files, prove_time, require, serving_files, wait_until,
 };
 
 use super::mirror_url;
@@ -10,8 +10,7 @@ use super::mirror_url;
 #[tokio::test(flavor = "multi_thread")]
 async fn debootstrap_works_without_the_upstream() {
     let scratch = Scratch::new();
-    let Some(unconnected) = ClientNetwork::new(&scratch, "debootstrap", &["debootstrap"]).await
-    else {
+    let Some(unconnected) = ClientNetwork::new(&scratch, &["debootstrap"]).await else {
         return;
     };
     let Some(upstream) = serve_debian().await else {
@@ -54,10 +53,7 @@ async fn debootstrap_works_without_the_upstream() {
 
 /// Serves a part of Debian's archive. If `scripts/setup` has not copied it, reports that the test is skipped, and returns `None`.
 pub(super) async fn serve_debian() -> Option<FileServer> {
-    let Some(archive) = debian_archive() else {
-        figure("Debian's archive", "SKIPPED, it is missing: run scripts/setup");
-        return None;
-    };
+    let archive = require("debian-archive", debian_archive())?;
     Some(FileServer::serve(&archive).await)
 }
 

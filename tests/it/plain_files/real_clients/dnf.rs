@@ -13,7 +13,7 @@ const INSTALL: &str = "dnf --assumeyes --noplugins --config=$HOME/dnf.conf --ins
 #[tokio::test(flavor = "multi_thread")]
 async fn dnf_installs_the_newest_package_also_in_an_outage() {
     let scratch = Scratch::new();
-    let Some(unconnected) = ClientNetwork::new(&scratch, "dnf", &PROGRAMS).await else {
+    let Some(unconnected) = ClientNetwork::new(&scratch, &PROGRAMS).await else {
         return;
     };
     let vendor = unconnected.user("vendor");

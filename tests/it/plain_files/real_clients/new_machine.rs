@@ -4,8 +4,8 @@ use std::path::Path;
 use std::process::Command;
 
 use cratekeeper_tests::{
-    ClientNetwork, Cluster, FileServer, Outcome, Package, PackageUser, Scratch, Upstream, figure,
-    mirroring_files, workspace,
+    ClientNetwork, Cluster, FileServer, Outcome, Package, PackageUser, Scratch, Upstream,
+    mirroring_files, require, workspace,
 };
 
 use super::debootstrap::{debootstrap, serve_debian};
@@ -13,16 +13,15 @@ use super::rustup::{PUBLISH, target};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_build_runs_again_without_any_public_server() {
-    let (scratch, what) = (Scratch::new(), "a build on a new machine");
-    let Some(unconnected) = ClientNetwork::new(&scratch, what, &["debootstrap", "rustup"]).await
-    else {
+    let scratch = Scratch::new();
+    let Some(unconnected) = ClientNetwork::new(&scratch, &["debootstrap", "rustup"]).await else {
         return;
     };
     let Some(debian) = serve_debian().await else {
         return;
     };
-    let Some(rust) = serve_own_toolchain(unconnected.user("vendor")).await else {
-        figure(what, "SKIPPED, rustup has not installed this toolchain");
+    let Some(rust) = require("rustup", serve_own_toolchain(unconnected.user("vendor")).await)
+    else {
         return;
     };
     let crates = Upstream::start().await;

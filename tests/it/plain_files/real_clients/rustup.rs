@@ -13,7 +13,7 @@ const INSTALL: &str = "rustup toolchain install stable --profile minimal --no-se
 #[tokio::test(flavor = "multi_thread")]
 async fn rustup_installs_a_toolchain() {
     let scratch = Scratch::new();
-    let Some(unconnected) = ClientNetwork::new(&scratch, "rustup", &["rustup"]).await else {
+    let Some(unconnected) = ClientNetwork::new(&scratch, &["rustup"]).await else {
         return;
     };
     let vendor = unconnected.user("vendor");
