@@ -1,9 +1,50 @@
 //! Nodes are killed without warning while clients publish. No acknowledged write is lost, and cargo does not notice.
 
-use cratekeeper_tests::{CargoAtWork, Setup, Workload, assert_nothing_lost, figure, longest_gap};
+use cratekeeper_tests::{
+    Cargo, CargoAtWork, NO_TOKEN, S3Server, Scratch, Setup, Workload, assert_nothing_lost, figure,
+    longest_gap,
+};
+use serde_json::json;
 
 const CLIENTS: usize = 4;
 const PUBLISHES_BETWEEN: usize = 60;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cargo_publishes_and_builds_while_the_leader_is_killed() {
+    let scratch = Scratch::new();
+    let s3 = S3Server::start(&scratch).await;
+    let setup = Setup::nodes(3).store(s3.store()).set("registry.read_access", "authenticated");
+    let mut cluster = setup.quick_elections().start_in(scratch).await;
+    let alice = cluster.admin().publisher("alice").await;
+    let (_, read_token) =
+        cluster.admin().create_token("alice", &json!({"name": "ci", "scopes": ["read"]})).await;
+    let [author, job, stranger] =
+        [("author", alice.token()), ("job", &read_token), ("stranger", NO_TOKEN)]
+            .map(|(who, token)| Cargo::new(&cluster.scratch, who, &cluster.index(), token));
+
+    let iron = author.library("iron", "1.0.0", "");
+    author.ok(&iron, &["publish"]).await;
+
+    // There is no load balancer, so cargo calls the first node, which must survive.
+    cluster.transfer_leader(1).await;
+    cluster.nodes[1].kill();
+
+    // Neither command waits for the election before it starts.
+    let dependency = |name: &str| format!("{name} = {{ version = '1', registry = 'mine' }}");
+    let anvil = author.library("anvil", "1.0.0", &dependency("iron"));
+    let smelter = job.library("smelter", "1.0.0", &dependency("iron"));
+    tokio::join!(author.ok(&anvil, &["publish", "--no-verify"]), job.ok(&smelter, &["build"]));
+
+    job.forget();
+    let forge = job.library("forge", "1.0.0", &dependency("anvil"));
+    job.ok(&forge, &["build"]).await.says(&["Compiling anvil v1.0.0"]);
+    stranger.refused(&forge, &["build"]).await.says(&["token"]);
+
+    // The killed node has missed the publish, so it needs the Raft log and the bucket.
+    cluster.nodes[1].start_and_wait().await;
+    cluster.one_history().await;
+    cluster.admin_at(1).download("anvil", "1.0.0").await.expect_ok("the new crate");
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn killing_each_node_in_turn_fails_no_cargo_command() {
