@@ -20,6 +20,6 @@ pub use manifest::{
 pub use publish_frame::PublishFrame;
 pub use requirement::Requirement;
 pub use stored_docs::{StoredArchive, StoredDocs};
-pub use tarball::{BoundedReader, leads_out, validate_mirrored_tarball};
+pub use tarball::{BoundedReader, leads_out, read_raw_entries, validate_mirrored_tarball};
 pub use version::Version;
 pub use version_facts::{Dependency, DependencyKind, VersionFacts};

@@ -67,8 +67,8 @@ pub use image::{
 pub use krate::{
     BoundedReader, CRATES_IO, Dependency, DependencyKind, ImportedVersion, PublishFrame,
     Requirement, Rules, StoredArchive, StoredDocs, ValidatedUpload, Version, VersionFacts,
-    is_crates_io, is_same_index, leads_out, mark_index_line, mirror_at, render_index_line,
-    validate_mirrored_tarball, validate_packed, validate_upload,
+    is_crates_io, is_same_index, leads_out, mark_index_line, mirror_at, read_raw_entries,
+    render_index_line, validate_mirrored_tarball, validate_packed, validate_upload,
 };
 pub use loopback::is_loopback;
 pub use mirror::{

@@ -2,6 +2,7 @@
 //! are one gzip member, regular files, directories and GNU long names. Each path must be unique and stay inside the package. Versions of
 //! cargo before 1.96 do not check this themselves.
 
+mod entries;
 mod mirrored;
 mod paths;
 
@@ -15,6 +16,7 @@ use crate::limits::{
     CARGO_UNPACKED_BYTES_MAX, CARGO_UNPACKED_FACTOR, MANIFEST_BYTES_MAX, PATH_BYTES_MAX,
 };
 use crate::rejection::{Rejection, invalid, shown, too_large};
+pub use entries::read_raw_entries;
 pub use mirrored::validate_mirrored_tarball;
 use paths::Paths;
 pub(crate) use paths::Unportable;
@@ -96,8 +98,7 @@ struct Walk {
 
 impl Walk {
     fn all<R: Read>(&mut self, archive: &mut tar::Archive<R>) -> Result<(), Rejection> {
-        // Raw mode returns extension entries instead of applying them, so that they can be validated here.
-        for entry in archive.entries().map_err(unreadable)?.raw(true) {
+        for entry in read_raw_entries(archive).map_err(unreadable)? {
             let mut entry = entry.map_err(unreadable)?;
             self.entries += 1;
             if self.entries > self.bounds.entries_max {

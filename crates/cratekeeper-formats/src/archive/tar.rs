@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 
 use cratekeeper_domain::limits::PATH_BYTES_MAX;
 use cratekeeper_domain::rejection::{invalid, too_large};
-use cratekeeper_domain::{BoundedReader, Rejection, shown};
+use cratekeeper_domain::{BoundedReader, Rejection, read_raw_entries, shown};
 use tar::{Archive, Entry, EntryType, PaxExtensions};
 
 use super::hashed::HashingReader;
@@ -204,9 +204,7 @@ fn read_entries<R: Read>(
     add: &mut impl FnMut(&str, EntryType, u64, &mut dyn Read) -> Result<ControlFlow<()>, Rejection>,
 ) -> Result<(), Rejection> {
     let mut extension = Extension::default();
-    // In raw mode, the library does not read extensions of any size into memory.
-    let entries = archive.entries().map_err(|it| corrupt(&it))?;
-    for entry in entries.raw(true) {
+    for entry in read_raw_entries(archive).map_err(|it| corrupt(&it))? {
         let mut entry = entry.map_err(|it| corrupt(&it))?;
         let kind = entry.header().entry_type();
         if kind.is_gnu_longname() {

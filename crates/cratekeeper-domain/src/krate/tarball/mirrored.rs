@@ -8,7 +8,7 @@ use std::io::{BufRead, BufReader, Read};
 use flate2::bufread::GzDecoder;
 
 use super::paths::leads_out;
-use super::{BoundedReader, Bounds};
+use super::{BoundedReader, Bounds, read_raw_entries};
 use crate::krate::licenses::license_in;
 use crate::krate::version::Version;
 use crate::limits::MANIFEST_BYTES_MAX;
@@ -67,8 +67,7 @@ struct Walk {
 
 impl Walk {
     fn all<R: Read>(&mut self, archive: &mut tar::Archive<R>) -> Result<(), Rejection> {
-        // Raw mode returns extension entries instead of applying them, so that they can be validated here.
-        for entry in archive.entries().map_err(unreadable)?.raw(true) {
+        for entry in read_raw_entries(archive).map_err(unreadable)? {
             let mut entry = entry.map_err(unreadable)?;
             match entry.header().entry_type().as_byte() {
                 b'L' => self.read_long_name(&mut entry)?,
