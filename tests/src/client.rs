@@ -217,7 +217,7 @@ impl Client {
             request = request.header(AUTHORIZATION, &self.token);
         }
         for (name, value) in headers {
-            request = request.header(*name, *value);
+            request = request.header(*name, value.as_bytes());
         }
         if let Some(body) = body {
             request = request.body(body);
