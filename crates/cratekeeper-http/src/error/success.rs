@@ -48,9 +48,21 @@ pub fn see_other(path: &str) -> Result<Response, ApiError> {
 }
 
 fn leads_to(status: StatusCode, url: &str) -> Result<Response, ApiError> {
-    let location = HeaderValue::from_str(url)
+    // Request targets can contain raw UTF-8, which `from_str` rejects.
+    let location = HeaderValue::from_bytes(url.as_bytes())
         .map_err(|error| ApiError::broken("the registry built an invalid URL", error))?;
     let mut response = status.into_response();
     response.headers_mut().insert(LOCATION, location);
     Ok(response)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_redirect_can_contain_non_ascii_text_but_no_line_break() {
+        assert!(found("/café").is_ok_and(|it| it.headers()[LOCATION] == "/café"));
+        assert!(found("/a\r\nb").is_err());
+    }
 }

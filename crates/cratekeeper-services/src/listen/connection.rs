@@ -187,8 +187,7 @@ fn builder(header_timeout: Duration) -> auto::Builder<TokioExecutor> {
     builder
 }
 
-/// Resolves if no request arrived within `timeout`. The HTTP/1 header timeout only starts once the protocol is known. A client that
-/// sends half a preface could delay that forever.
+/// Resolves if no request arrived within `timeout`. Unlike hyper's header timeout, this also covers HTTP/2.
 async fn first_request_missing(activity: &Activity, timeout: Duration) {
     tokio::time::sleep(timeout).await;
     if activity.has_sent_request() {
