@@ -105,8 +105,12 @@ pub(crate) fn tools() -> PathBuf {
 
 /// The path of a program that `scripts/setup` or a package has installed.
 pub fn installed_tool(name: &str) -> Option<PathBuf> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let own = ["bin", "clients/bin"].map(|it| tools().join(it)).into_iter();
-    let mut programs = own.chain(std::env::split_paths(&path)).map(|place| place.join(name));
-    programs.find(|program| program.exists())
+    tool_folders().map(|folder| folder.join(name)).find(|program| program.exists())
+}
+
+/// The folders of `scripts/setup`, and then those of `PATH`.
+pub(crate) fn tool_folders() -> impl Iterator<Item = PathBuf> {
+    let system =
+        Vec::from_iter(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
+    ["bin", "clients/bin"].map(|it| tools().join(it)).into_iter().chain(system)
 }

@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 use tokio::task::JoinSet;
 
-use crate::binary::{tools, work_dir};
+use crate::binary::{tool_folders, work_dir};
 use crate::cargo::Outcome;
 use crate::process::Process;
 use crate::scratch::Scratch;
@@ -114,13 +114,6 @@ pub(crate) async fn relay(listener: TcpListener, target: impl Fn() -> SocketAddr
     }
 }
 
-/// Where programs are: first the clients that `scripts/setup` has installed.
-pub(crate) fn places() -> Vec<PathBuf> {
-    let own = [tools().join("clients/bin"), tools().join("bin")];
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    own.into_iter().chain(std::env::split_paths(&path)).collect()
-}
-
 /// The variables with which all users of Go share compiled code, because the standard library needs half a minute. Entries are found by the
 /// hash of their sources, and each user still downloads all modules.
 pub fn shared_go_cache() -> [(&'static str, String); 2] {
@@ -161,7 +154,7 @@ impl PackageUser {
     /// Runs commands of the shell in the home directory, until one of them fails.
     pub async fn run(&self, commands: &str) -> Outcome {
         let mut command = Command::new("nsenter");
-        let path = std::env::join_paths(places()).expect("they were separate before");
+        let path = std::env::join_paths(tool_folders()).expect("they were separate before");
         command
             .arg(format!("--net={}", self.network.display()))
             .args(["--", "sh", "-ec", commands])

@@ -1,7 +1,9 @@
 //! Runs promtool, the Prometheus tool that checks rules and metrics.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
+
+use crate::binary::installed_tool;
 
 /// Runs `promtool` with `arguments` in `directory`, with `input` on stdin. Panics with its output if it reports a problem.
 pub fn promtool(arguments: &[&str], directory: &Path, input: &str) -> String {
@@ -15,14 +17,15 @@ pub(crate) fn try_promtool(
     directory: &Path,
     input: &str,
 ) -> Result<String, String> {
-    let mut child = Command::new(program())
+    let program = installed_tool("promtool").expect("scripts/setup has installed promtool");
+    let mut child = Command::new(program)
         .args(arguments)
         .current_dir(directory)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .expect("promtool starts (scripts/setup installs it)");
+        .expect("promtool starts");
     let mut stdin = child.stdin.take().expect("its input is ours");
     let input = input.to_owned();
     // Write from another thread, because promtool may produce output before it has read everything.
@@ -35,16 +38,4 @@ pub(crate) fn try_promtool(
     let text = String::from_utf8_lossy(&output.stdout).into_owned()
         + &String::from_utf8_lossy(&output.stderr);
     if output.status.success() { Ok(text) } else { Err(text) }
-}
-
-/// The path at which scripts/setup installs promtool, or else the system's own.
-fn program() -> PathBuf {
-    let home = std::env::var_os("HOME").map(PathBuf::from);
-    let tools = std::env::var_os("CRATEKEEPER_TOOLS")
-        .map(PathBuf::from)
-        .or_else(|| Some(home?.join(".cache/cratekeeper/tools")));
-    tools
-        .map(|tools| tools.join("bin/promtool"))
-        .filter(|path| path.exists())
-        .unwrap_or_else(|| PathBuf::from("promtool"))
 }

@@ -8,8 +8,8 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use crate::binary::tool_folders;
 use crate::client::{Client, NO_TOKEN};
-use crate::package_clients::places;
 use crate::process::Process;
 use crate::wait::wait_until_within;
 
@@ -113,7 +113,7 @@ impl Installation {
 
     /// Starts a command of the shell in the directory, without the environment of this machine.
     fn start(&self, command: &str) -> Process {
-        let path = std::env::join_paths(places()).expect("they were separate before");
+        let path = std::env::join_paths(tool_folders()).expect("they were separate before");
         let directory = self.directory.display();
         let arguments = [
             "--ignore-environment",
