@@ -8,10 +8,11 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Block, Client, NO_TOKEN, Page, Process, Scratch, Stage, cratekeeper, figure, free_port,
-    installed_tool, pages, released_pages, require_tools, shared_go_cache, test_name, wait_for,
-    workspace,
+    Block, Client, Company, NO_TOKEN, Page, Process, Scratch, Setup, Stage, cratekeeper, figure,
+    free_port, installed_tool, pages, released_pages, require_tools, shared_go_cache, test_name,
+    wait_for, workspace,
 };
+use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 use serde_json::Value;
 
@@ -47,13 +48,43 @@ async fn every_command_in_the_documentation_works() {
                 None => run += 1,
             }
         }
-        if page.blocks.iter().any(|block| block.not_run.is_none()) {
+        if page.stage != Stage::Company && page.blocks.iter().any(|block| block.not_run.is_none()) {
             run_page(&page).await;
         }
     }
     assert!(run >= EXECUTED_BLOCKS_MIN, "only {run} blocks of commands were run");
     figure("blocks of commands in the documentation, run", run);
     figure("the same, not run for a reason that is given", not_run);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_command_for_cargo_works_in_a_company() {
+    let mut guides = pages();
+    for page in guides.iter().filter(|it| it.path.starts_with("docs/cargo/")) {
+        assert!(
+            page.stage == Stage::Company || page.blocks.is_empty(),
+            "the stage of {}",
+            page.path
+        );
+    }
+
+    guides.retain(|page| page.stage == Stage::Company);
+    stream::iter(&guides).for_each_concurrent(2, run_page).await;
+}
+
+/// These recipes need a CI system, so no test runs them.
+#[test]
+fn recipes_for_jobs_also_pass_the_token_to_the_mirror() {
+    for page in pages() {
+        let text = fs::read_to_string(workspace().join(&page.path)).expect("the page");
+        let is_recipe =
+            |it: &&str| ["yaml", "groovy", "dockerfile"].iter().any(|name| it.starts_with(name));
+
+        for recipe in text.split("```").filter(is_recipe) {
+            let names = |registry: &str| recipe.contains(&format!("CARGO_REGISTRIES_{registry}_"));
+            assert_eq!(names("CRATES"), names("CRATES_MIRROR"), "{}: {recipe}", page.path);
+        }
+    }
 }
 
 /// People have copied these commands into their scripts.
@@ -152,24 +183,45 @@ async fn run_page(page: &Page) {
     fs::write(cargo.join("config.toml"), READERS_CONFIG).expect("it is writable");
     symlink(workspace().join("deploy"), place.join("deploy")).expect("it is writable");
     fake_install(&programs);
-    let stage = match page.stage {
-        Stage::Nothing => None,
-        Stage::Nodes(nodes) => Some(Running::start(&scratch, &place, nodes, page).await),
-    };
-    let mut script = page.script();
-    if let Some(stage) = &stage {
-        script = script
-            .replace("https://crates.example.com", &stage.url)
-            .replace("http://127.0.0.1:9090", &stage.ops)
-            .replace("127.0.0.1:8080", stage.url.trim_start_matches("http://"));
+
+    match page.stage {
+        Stage::Nothing => run_script(page, page.script(), &scratch).await,
+        Stage::Nodes(nodes) => {
+            let stage = Running::start(&scratch, &place, nodes, page).await;
+            let script = page
+                .script()
+                .replace(Company::URL, &stage.url)
+                .replace("http://127.0.0.1:9090", &stage.ops)
+                .replace("127.0.0.1:8080", stage.url.trim_start_matches("http://"));
+            run_script(page, script, &scratch).await;
+        }
+        Stage::Company => run_in_company(page, scratch).await,
     }
+}
+
+async fn run_in_company(page: &Page, scratch: Scratch) {
+    let company = Company::start_in(scratch, Setup::nodes(1), |_| {}).await;
+    let home = company.cluster.scratch.path();
+    fs::copy(home.join("admin-token"), home.join("place/admin-token")).expect("it is writable");
+    // A global credential provider would hide a recipe that names none.
+    fs::write(home.join("home/.cargo/config.toml"), "[net]\nretry = 0").expect("it is writable");
+
+    let exports =
+        company.variables().into_iter().map(|(name, value)| format!("export {name}='{value}'\n"));
+    run_script(page, exports.chain([page.script()]).collect(), &company.cluster.scratch).await;
+
+    assert_eq!(company.proxy.blocked_hosts(), [""; 0], "{} bypasses the mirror", page.path);
+}
+
+async fn run_script(page: &Page, mut script: String, scratch: &Scratch) {
+    let place = scratch.path().join("place");
     // The test uses its own directory in place of the system's directories.
     for system in ["/etc/cratekeeper", "/var/lib/cratekeeper", "/srv/backup"] {
         script = script.replace(system, &format!("{}{system}", place.display()));
     }
     let file = scratch.path().join("commands.sh");
     fs::write(&file, script).expect("it is writable");
-    let (success, said) = bash(&scratch, &place, &file).await;
+    let (success, said) = bash(scratch, &place, &file).await;
     assert!(success, "{} does not work as it stands:\n{said}", page.path);
 }
 

@@ -17,6 +17,7 @@ const COMMAND_WITHIN: Duration = Duration::from_secs(300);
 #[derive(Debug, Clone)]
 pub struct Cargo {
     root: PathBuf,
+    variables: Vec<(&'static str, String)>,
 }
 
 /// The result of a command.
@@ -64,11 +65,21 @@ impl Cargo {
         Cargo::configured(scratch, who, &format!("{replaced}{}", registry(index)))
     }
 
-    fn configured(scratch: &Scratch, who: &str, config: &str) -> Cargo {
+    pub(crate) fn configured(scratch: &Scratch, who: &str, config: &str) -> Cargo {
         let root = scratch.path().join(format!("cargo-{who}"));
         fs::create_dir_all(root.join("home")).expect("the test's directory is writable");
         fs::write(root.join("home/config.toml"), config).expect("it is writable");
-        Cargo { root }
+        Cargo { root, variables: Vec::new() }
+    }
+
+    /// Adds variables to the environment of this user.
+    #[must_use]
+    pub fn with_variables(
+        mut self,
+        more: impl IntoIterator<Item = (&'static str, String)>,
+    ) -> Cargo {
+        self.variables.extend(more);
+        self
     }
 
     pub fn keep_token(&self, token: &str) {
@@ -175,6 +186,7 @@ impl Cargo {
         let rustup = variable("RUSTUP_HOME").map(PathBuf::from);
         let rustup = rustup.or_else(|| Some(PathBuf::from(variable("HOME")?).join(".rustup")));
         command.envs(rustup.map(|home| ("RUSTUP_HOME", home)));
+        command.envs(self.variables.clone());
     }
 }
 

@@ -47,6 +47,21 @@ impl Client {
 }
 
 impl Cluster {
+    /// Adds an advisory to the source of all nodes, before they start.
+    pub fn advise(&mut self, krate: &str, versions: &str) {
+        let source = self.scratch.path().join("advisories");
+        let package = source.join("crates").join(krate);
+        fs::create_dir_all(&package).expect("the test's directory is writable");
+        let id = format!("TEST-{krate}");
+        let head = format!("[advisory]\nid = \"{id}\"\npackage = \"{krate}\"");
+        let advisory =
+            format!("```toml\n{head}\n\n[versions]\n{versions}\n```\n\n# Made by a test\n");
+        fs::write(package.join(format!("{id}.md")), advisory).expect("it is writable");
+        for node in &mut self.nodes {
+            node.set("policy.advisories", source.display().to_string());
+        }
+    }
+
     /// Replaces the rules with those of a policy file. Returns what the command line says.
     pub async fn apply_policy(&self, policy: &str, options: &[&str]) -> String {
         let file = self.scratch.path().join("policy.toml");

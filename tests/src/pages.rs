@@ -13,6 +13,8 @@ pub enum Stage {
     Nothing,
     /// `cratekeeper dev` with this many nodes.
     Nodes(usize),
+    /// A [`crate::Company`].
+    Company,
 }
 
 #[derive(Debug)]
@@ -84,10 +86,11 @@ fn parse(path: &str, text: &str) -> Page {
     let stage = match first {
         "<!-- stage: one node -->" => Stage::Nodes(1),
         "<!-- stage: three nodes -->" => Stage::Nodes(3),
+        "<!-- stage: company -->" => Stage::Company,
         "<!-- stage: none -->" => Stage::Nothing,
         _ if blocks.is_empty() => Stage::Nothing,
         _ => panic!(
-            "{path}: a page with commands begins with <!-- stage: none|one node|three nodes -->"
+            "{path}: a page with commands begins with <!-- stage: none|one node|three nodes|company -->"
         ),
     };
     Page { path: path.to_owned(), stage, blocks }
@@ -120,19 +123,27 @@ fn blocks(path: &str, text: &str) -> Vec<Block> {
                 at + 1
             );
             if language == "sh" {
-                let not_run = above.strip_prefix("<!-- not run: ");
-                let not_run = not_run.and_then(|why| why.strip_suffix(" -->"));
                 blocks.push(Block {
                     line: at + 2,
                     commands: inside.join("\n"),
-                    not_run: not_run.map(str::to_owned),
+                    not_run: directive(above, "not run").map(str::to_owned),
                     prepares: false,
                 });
+            } else if let Some(file) = directive(above, "append to") {
+                let text = inside.join("\n");
+                let commands =
+                    format!("mkdir -p \"$(dirname {file})\"\ncat >> {file} <<'END'\n\n{text}\nEND");
+                blocks.push(Block { line: at + 2, commands, not_run: None, prepares: true });
             }
         }
         above = line.trim_start();
     }
     blocks
+}
+
+/// Returns the value of a line `<!-- NAME: VALUE -->`.
+fn directive<'a>(line: &'a str, name: &str) -> Option<&'a str> {
+    line.strip_prefix(&format!("<!-- {name}: "))?.strip_suffix(" -->")
 }
 
 impl Page {

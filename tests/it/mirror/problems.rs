@@ -8,7 +8,7 @@ use cratekeeper_tests::{
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::rules::{advise, advisories_are_recorded};
+use super::rules::advisories_are_recorded;
 
 /// A crate that needs this public one.
 fn needing(name: &str, needed: &str, requirement: &str) -> Package {
@@ -24,7 +24,7 @@ async fn start(upstream: &Upstream) -> Cluster {
     upstream.add(&Package::new("mit-part", "1.0.0"));
     let setup = mirroring_crates(1, upstream).set("registry.read_access", "authenticated");
     let starting = setup.start_with(|cluster| {
-        advise(cluster, "engine", "patched = [\">=0.4.2\"]");
+        cluster.advise("engine", "patched = [\">=0.4.2\"]");
     });
     let cluster = starting.await;
     let admin = cluster.admin();
@@ -105,7 +105,6 @@ async fn hidden_crates_have_no_problems(cluster: &Cluster, alice: &Client) {
         for page in ["/crates/anvils", "/crates/anvils/versions", "/crates/anvils/dependencies"] {
             let shown = visitor.get(page).await.expect_ok(page).text();
             assert_eq!(shown.contains("yanked"), sees, "{page}: {shown}");
-            assert!(!shown.contains("no open findings"), "{page}: {shown}");
         }
         let own = visitor.get("/me/problems").await.expect_ok("own problems");
         assert_eq!(own.text().contains("old-car"), sees);

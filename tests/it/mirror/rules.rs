@@ -1,6 +1,5 @@
 //! Rules: which versions cargo selects with each of them, and which ones it can download.
 
-use std::fs;
 use std::time::Duration;
 
 use cratekeeper_tests::{
@@ -61,7 +60,7 @@ async fn cargo_obeys_every_rule() {
     let starting = mirroring_crates(1, &upstream).with_clocks().start_with(|cluster| {
         for effect in EFFECTS {
             let versions = "patched = []\nunaffected = [\"<1.1\"]";
-            advise(cluster, &format!("{effect}-advisory"), versions);
+            cluster.advise(&format!("{effect}-advisory"), versions);
         }
     });
     let cluster = starting.await;
@@ -182,7 +181,7 @@ async fn a_security_fix_is_available_at_once() {
     }
     upstream.write_file(name, &with_part(&upstream.file(name), part));
     let starting = mirroring_crates(1, &upstream).start_with(|cluster| {
-        advise(cluster, name, "patched = [\">=1.0.1\"]");
+        cluster.advise(name, "patched = [\">=1.0.1\"]");
     });
     // The first request waits for the advisories.
     let cluster = starting.await;
@@ -206,20 +205,6 @@ fn with_part(file: &str, part: &str) -> String {
         format!("{line}\n")
     });
     lines.collect()
-}
-
-/// Adds an advisory to the source of all nodes, before they start.
-pub(super) fn advise(cluster: &mut Cluster, krate: &str, versions: &str) {
-    let source = cluster.scratch.path().join("advisories");
-    let package = source.join("crates").join(krate);
-    fs::create_dir_all(&package).expect("the test's directory is writable");
-    let id = format!("TEST-{krate}");
-    let head = format!("[advisory]\nid = \"{id}\"\npackage = \"{krate}\"");
-    let advisory = format!("```toml\n{head}\n\n[versions]\n{versions}\n```\n\n# Made by a test\n");
-    fs::write(package.join(format!("{id}.md")), advisory).expect("it is writable");
-    for node in &mut cluster.nodes {
-        node.set("policy.advisories", source.display().to_string());
-    }
 }
 
 /// A node reads them a few seconds after it has become the leader.
