@@ -12,8 +12,8 @@ const TOKEN: &str = "CRATEKEEPER_TOKEN";
 struct Steps {
     /// Container in which GitLab runs the job.
     image: &'static str,
-    /// Variable in which the client expects its token.
-    token: String,
+    /// Variables in which the client expects its token.
+    tokens: Vec<String>,
     /// Other variables, as lines of YAML.
     variables: Vec<String>,
     commands: Vec<String>,
@@ -37,11 +37,11 @@ pub(super) fn job(frame: &Frame<'_>, id: &PackageId, kind: CiKind, file: &str) -
 }
 
 fn for_gitlab(frame: &Frame<'_>, id: &PackageId) -> String {
-    let Steps { image, token, variables, commands } = Steps::of(frame, id, "$CI_COMMIT_TAG");
+    let Steps { image, tokens, variables, commands } = Steps::of(frame, id, "$CI_COMMIT_TAG");
     let url = frame.public_url;
-    let mut text = format!(
-        "publish:\n  image: {image}\n  rules:\n    - if: $CI_COMMIT_TAG\n  id_tokens:\n    {token}:\n      aud: {url}"
-    );
+    let mut text =
+        format!("publish:\n  image: {image}\n  rules:\n    - if: $CI_COMMIT_TAG\n  id_tokens:");
+    text.extend(tokens.iter().map(|token| format!("\n    {token}:\n      aud: {url}")));
     if !variables.is_empty() {
         text += &format!("\n  variables:{}", lines("    ", &variables));
     }
@@ -50,7 +50,7 @@ fn for_gitlab(frame: &Frame<'_>, id: &PackageId) -> String {
 
 /// GitHub's identity tokens expire after five minutes, so the job exchanges its token first. npm does that itself.
 fn for_github(frame: &Frame<'_>, id: &PackageId) -> String {
-    let Steps { token, variables, commands, .. } = Steps::of(frame, id, "$GITHUB_REF_NAME");
+    let Steps { tokens, variables, commands, .. } = Steps::of(frame, id, "$GITHUB_REF_NAME");
     let start = "on:\n  push:\n    tags: [\"v*\"]\njobs:\n  publish:\n    runs-on: ubuntu-latest\n    \
                  permissions: { contents: read, id-token: write }\n    steps:\n      - uses: actions/checkout@v5";
     let run = format!("\n      - run: |{}", lines("          ", &commands));
@@ -59,10 +59,14 @@ fn for_github(frame: &Frame<'_>, id: &PackageId) -> String {
             "{start}\n      - uses: actions/setup-node@v5\n        with: {{ node-version: 24 }}{run}"
         );
     }
-    let (url, variables) = (frame.public_url, lines("          ", &variables));
+
+    let secrets =
+        tokens.iter().map(|token| format!("{token}: ${{{{ steps.login.outputs.token }}}}"));
+    let environment = lines("          ", &Vec::from_iter(secrets.chain(variables)));
+    let url = frame.public_url;
     format!(
         "{start}\n      - uses: rust-lang/crates-io-auth-action@v1 # works for all formats\n        id: login\n        with:\n          url: {url}\
-         {run}\n        env:\n          {token}: ${{{{ steps.login.outputs.token }}}}{variables}"
+         {run}\n        env:{environment}"
     )
 }
 
@@ -72,7 +76,12 @@ fn lines(indent: &str, items: &[String]) -> String {
 
 impl Steps {
     fn new<const N: usize>(image: &'static str, token: &str, commands: [String; N]) -> Steps {
-        Steps { image, token: token.to_owned(), variables: Vec::new(), commands: commands.into() }
+        Steps {
+            image,
+            tokens: vec![token.to_owned()],
+            variables: Vec::new(),
+            commands: commands.into(),
+        }
     }
 
     /// `tag` is the variable with the name of the Git tag.
@@ -136,18 +145,22 @@ impl Steps {
         }
     }
 
-    /// With these variables, the repository needs no configuration for cargo.
+    /// With these variables, the repository needs a configuration for cargo only to use the mirror.
     fn of_crate(frame: &Frame<'_>) -> Steps {
         let registry = frame.registry;
         let prefix = format!("CARGO_REGISTRIES_{}", registry.to_uppercase().replace('-', "_"));
         let publish = format!("cargo publish --registry {registry}");
-        Steps {
-            variables: vec![
-                format!("{prefix}_INDEX: sparse+{}/index/", frame.public_url),
-                format!("{prefix}_CREDENTIAL_PROVIDER: cargo:token"),
-            ],
-            ..Steps::new("rust:1", &format!("{prefix}_TOKEN"), [publish])
+        let mut steps = Steps::new("rust:1", &format!("{prefix}_TOKEN"), [publish]);
+        steps.variables = vec![
+            format!("{prefix}_INDEX: sparse+{}/index/", frame.public_url),
+            format!("{prefix}_CREDENTIAL_PROVIDER: cargo:token"),
+        ];
+
+        if frame.members_only && frame.public_formats.contains(&Format::Crate) {
+            steps.tokens.push(format!("{prefix}_MIRROR_TOKEN"));
+            steps.variables.push(format!("{prefix}_MIRROR_CREDENTIAL_PROVIDER: cargo:token"));
         }
+        steps
     }
 }
 
@@ -174,6 +187,16 @@ mod tests {
   script:
     - cargo publish --registry acme-crates";
         assert_eq!(for_gitlab(&Frame::EXAMPLE, &id("anvils")), expected);
+    }
+
+    #[test]
+    fn a_job_also_sends_its_token_to_a_mirror_that_needs_one() {
+        let frame =
+            Frame { members_only: true, public_formats: &[Format::Crate], ..Frame::EXAMPLE };
+        let [gitlab, github] = [for_gitlab, for_github].map(|job| job(&frame, &id("anvils")));
+
+        assert!(gitlab.contains("_CRATES_MIRROR_TOKEN:\n      aud: https://"), "{gitlab}");
+        assert!(github.contains("_CRATES_MIRROR_TOKEN: ${{ steps.login."), "{github}");
     }
 
     #[test]
