@@ -1,6 +1,7 @@
 //! Mirrors of another registry: cargo builds through them, whatever the other registry does. The tests run that one, too, with the real
 //! crates in cargo's cache.
 
+mod advisories;
 mod builds;
 mod changed_checksums;
 mod closed_networks;

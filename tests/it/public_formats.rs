@@ -105,17 +105,23 @@ async fn rules_know_the_same_on_all_nodes_and_after_a_restore() {
 /// All POMs of the upstream name the MIT license.
 async fn the_first_download_knows_the_license(cluster: &Cluster, upstream: &MavenUpstream) {
     let admin = cluster.admin();
-    for (license, status) in [("MIT", 200), ("Apache-2.0", 403)] {
+    for (effect, license, status) in
+        [("deny", "MIT", 200), ("deny", "ISC", 403), ("hide", "MIT", 200), ("hide", "ISC", 403)]
+    {
         let conditions = json!({"license_outside": [license], "package": "maven:*"});
-        admin.set_rules(json!([{"name": "licenses", "deny": conditions}])).await;
+        admin.set_rules(json!([{"name": "licenses", effect: conditions}])).await;
         cluster.wait_converged().await;
         // Only the JARs of these versions were stored before the rule.
         for (version, ending) in [("1.0", ".jar"), ("2.0", ".pom")] {
             let answer = get(&admin, &format!("org.example:kit:{version}"), ending).await;
-            assert_eq!(answer.status, status, "{version}{ending}");
+            assert_eq!(
+                answer.status,
+                if effect == "hide" { 200 } else { status },
+                "{version}{ending}"
+            );
         }
         for (version, endings) in [(1, [".pom", ".jar"]), (2, [".jar", ".pom"])] {
-            let artifact = format!("org.example:license{status}:{version}");
+            let artifact = format!("org.example:{effect}{status}:{version}");
             upstream.publish(&artifact, &[]);
             for (client, ending) in cluster.admins().iter().zip(endings) {
                 let answer = get(client, &artifact, ending).await;

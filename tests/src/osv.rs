@@ -228,10 +228,15 @@ impl OsvDatabase {
 
     /// Dates all reports of a format such as `Go` years back, as in a folder that no one renews.
     pub fn backdate(&self, ecosystem: &str) {
+        self.date(ecosystem, "2020-01-01T00:00:00Z");
+    }
+
+    /// Sets the time of the last change in all reports of a format.
+    pub fn date(&self, ecosystem: &str, time: &str) {
         let mut state = self.content();
         for report in &mut state.reports {
             if report["affected"][0]["package"]["ecosystem"] == ecosystem {
-                report["modified"] = json!("2020-01-01T00:00:00Z");
+                report["modified"] = json!(time);
             }
         }
         state.files = files(&state.reports);

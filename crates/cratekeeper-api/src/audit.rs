@@ -42,6 +42,9 @@ pub struct AuditReport {
     pub release: Option<String>,
     /// Number of packages in the lists.
     pub packages: u64,
+    /// Whether `GET /api/v1/package/sbom` has anything for the release. A library crate needs no SBOM.
+    #[serde(default)]
+    pub has_sbom: bool,
     /// One for each package to upgrade or remove, the most severe first.
     pub upgrades: Vec<Upgrade>,
     /// Findings that fail an audit only on request, the most severe first. Empty without the parameter `all`.
@@ -69,7 +72,7 @@ pub struct Upgrade {
     pub package: AuditedPackage,
     /// The highest one of `findings`.
     pub severity: String,
-    /// The lowest version that fixes all `findings`. Null if one of them has no fix.
+    /// The lowest version that fixes all `findings`, or a bound such as `>0.7.19` if the advisory names no version. Null if one of them has no fix.
     pub fixed_in: Option<String>,
     /// The most severe first.
     pub findings: Vec<Finding>,
@@ -111,12 +114,16 @@ pub struct Finding {
     pub severity: String,
     pub rated: bool,
     pub malware: bool,
+    /// For a note of RustSec: `unmaintained`, `unsound` or `notice`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub informational: Option<String>,
     /// One line from the report. It can be empty.
     pub summary: String,
     /// Address of the full report.
     pub url: String,
     pub fixed_in: Option<String>,
-    /// Why it is folded: `no_fix`, `unimportant` (according to its distribution), `kernel` (an image contains only the headers), or
+    /// Why it is folded: `no_fix`, `unimportant` (according to its distribution, or an unrated note), `kernel` (an image contains only the headers), or
     /// `distribution` (only the distribution can rebuild the package that contains it).
     pub folded: Option<String>,
     pub dismissal: Option<Dismissal>,
@@ -127,7 +134,7 @@ pub struct Finding {
     Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema,
 )]
 pub struct AuditGap {
-    /// About lists: `no_list`, `worker_failed`, `empty_list`, `unreadable_list`, `unknown_distribution`, `unchecked_entries`. About advisories:
+    /// About lists: `no_list`, `foreign_list`, `worker_failed`, `empty_list`, `unreadable_list`, `unknown_distribution`, `unchecked_entries`. About advisories:
     /// `not_read`, `no_source`, `outdated`, `no_advisories`, `end_of_life`.
     pub kind: String,
     /// What was not checked and why, in sentences.

@@ -32,18 +32,36 @@ impl Upgrade {
             return ("malware", fix.unwrap_or("remove it"));
         }
         let is_rated = self.findings.iter().any(|it| it.rated && it.severity == self.severity);
-        (if is_rated { &self.severity } else { "unrated" }, fix.unwrap_or("no known fix"))
+        let note = self.findings.first().and_then(Finding::unrated_note);
+        (
+            if is_rated { &self.severity } else { note.unwrap_or("unrated") },
+            fix.unwrap_or("no known fix"),
+        )
     }
 }
 
 impl Finding {
     /// Returns its summary or its dismissal, and why its severity may mislead.
     pub fn remark(&self) -> String {
-        match (&self.dismissal, self.folded.as_deref()) {
-            (Some(dismissal), _) => dismissal.terms(),
-            (_, Some(cause)) if cause != "no_fix" => format!("({cause}) {}", self.summary),
-            _ => self.summary.clone(),
+        if let Some(dismissal) = &self.dismissal {
+            return dismissal.terms();
         }
+
+        // Only OSV has summaries, and cargo's users know RustSec's ID better than the CVE.
+        let rustsec =
+            self.aliases.iter().find(|id| self.summary.is_empty() && id.starts_with("RUSTSEC-"));
+        let text = rustsec.unwrap_or(&self.summary);
+        match self.folded.as_deref().or(self.informational.as_deref()) {
+            Some(cause) if cause != "no_fix" && self.unrated_note().is_none() => {
+                format!("({cause}) {text}")
+            }
+            _ => text.clone(),
+        }
+    }
+
+    /// Returns the word that replaces the severity, such as `unmaintained`.
+    fn unrated_note(&self) -> Option<&str> {
+        self.informational.as_deref().filter(|_| self.folded.as_deref() == Some("unimportant"))
     }
 }
 

@@ -132,7 +132,7 @@ pub struct Conditions {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Vec<String>, required = false)]
     pub license_outside: Option<Vec<String>>,
-    /// ID of a public package, or a prefix that ends in `*`, such as `npm:@types/*`, `maven:org.example.*` or `image:hub/library/*`. This condition and the following ones match no crate.
+    /// ID of a public package, or a prefix that ends in `*`, such as `npm:@types/*`, `maven:org.example.*` or `image:hub/library/*`. This condition and the next three match no crate.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     pub package: Option<String>,
@@ -148,7 +148,7 @@ pub struct Conditions {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = bool, required = false)]
     pub provenance_dropped: Option<bool>,
-    /// Versions with a vulnerability that is at least this severe: `low`, `moderate`, `high` or `critical`.
+    /// Versions with a vulnerability that is at least this severe: `low`, `moderate`, `high` or `critical`. It matches crates only together with `upstream`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     pub severity: Option<String>,

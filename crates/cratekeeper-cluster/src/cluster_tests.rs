@@ -655,6 +655,7 @@ async fn only_parts_of_security_fixes_change_the_files_of_other_crates() {
         unaffected: Vec::new(),
         severity: None,
         reported_s: 0,
+        aliases: Vec::new(),
     };
     let command = PolicyCommand::RecordAdvisories { changed: vec![advisory], gone: Vec::new() };
     execute(&node, command, 4).await.expect("recorded");
@@ -688,6 +689,7 @@ async fn record_advisory(cluster: &Cluster, id: String, number: u8) -> Result<u6
         unaffected: Vec::new(),
         severity: None,
         reported_s: 0,
+        aliases: Vec::new(),
     };
     let command = PolicyCommand::RecordAdvisories { changed: vec![advisory], gone: Vec::new() };
     execute(cluster, command, number).await

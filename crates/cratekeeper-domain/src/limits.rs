@@ -93,6 +93,8 @@ pub const UPLOAD_LASTS_MS: u64 = 12 * 60 * 60 * 1000;
 pub const DOCS_BYTES_MAX: u64 = 64 * 1024 * 1024;
 pub const DOCS_UNPACKED_BYTES_MAX: u64 = 1024 * 1024 * 1024;
 pub const DOCS_FILES_MAX: usize = 50_000;
+/// Maximum size of the log of a failed documentation build.
+pub const DOCS_LOG_BYTES_MAX: usize = 8 * 1024;
 /// Maximum size of the file that says where the dependencies in documentation come from.
 pub const DOCS_DEPENDENCIES_BYTES_MAX: u64 = 1024 * 1024;
 
@@ -220,6 +222,8 @@ pub const RELEASE_PARTS_MAX: usize = 64;
 /// The RustSec database has about a thousand advisories.
 pub const ADVISORIES_MAX: usize = 50_000;
 pub const ADVISORY_ID_CHARS_MAX: usize = 64;
+/// Maximum number of other IDs of one of RustSec's advisories. Real ones have up to 16.
+pub const ADVISORY_ALIASES_MAX: usize = 64;
 /// Maximum size of the version requirements of an advisory.
 pub const ADVISORY_BYTES_MAX: usize = 4_096;
 /// The longest files have 10 KB. Longer ones are cut off, but only their beginning matters.

@@ -327,6 +327,7 @@ mod tests {
             unaffected: Vec::new(),
             severity: None,
             reported_s: 0,
+            aliases: Vec::new(),
         };
         policy.advisories.record(&[malware], &[]);
         insta::assert_snapshot!(refused(krate, "malware", None, &policy), @r#"cannot download arrayref 0.3.10: rule "malware" refuses it. Run cargo update -p arrayref. Ask #platform for an exception. See https://registry.example.com/upstream/crates-io/arrayref?version=0.3.10"#);

@@ -49,9 +49,18 @@ pub fn refused_by_osv(cluster: &Cluster) -> Result<Vec<String>, ReadError> {
     without.advisories.set_osv(PublicAdvisories::default());
 
     let found = newly_refused(cluster, &[], [&without, &policy], cluster.time_ms(), usize::MAX)?;
-    let key =
-        |it: &NewlyRefused| format!("{}/{}@{} ({})", it.upstream, it.name, it.version, it.rule);
     Ok(found.refused.iter().map(key).collect())
+}
+
+/// Leaves out the versions whose refusal was reported because of OSV, before RustSec had the advisory or its alias.
+pub fn omit_reported_by_osv(cluster: &Cluster, report: &mut ReplayReport) -> Result<(), ReadError> {
+    let known = cluster.reported_findings()?;
+    report.total -= report.refused.extract_if(.., |it| known.advisories.contains(&key(it))).count();
+    Ok(())
+}
+
+fn key(NewlyRefused { upstream, name, version, rule, .. }: &NewlyRefused) -> String {
+    format!("{upstream}/{name}@{version} ({rule})")
 }
 
 /// Returns the versions that these keys stand for. It needs no advisories, because a new leader may not have them yet.

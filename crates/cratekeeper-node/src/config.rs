@@ -14,7 +14,9 @@ mod validate;
 
 pub(crate) use cratekeeper_client::{InvalidConfiguration, without_passwords};
 pub(crate) use file::ConfigFile;
-pub(crate) use layers::{Sources, environment, ignored_settings, is_setting, load, snippet};
+pub(crate) use layers::{
+    Sources, environment, ignored_settings, is_setting, load, removed_key, snippet,
+};
 pub(crate) use mirrors::{LastSources, MirrorArguments, MirrorContext, MirrorPlan};
 pub(crate) use one_machine::for_one_machine;
 pub(crate) use reference::commented;

@@ -153,6 +153,13 @@ async fn each_condition_matches_its_python_versions() {
     assert_eq!(status(&admin, &attested).await, 200);
 
     let licenses = json!({"package": "pypi:*", "license_outside": ["MIT"]});
+    let hidden = licensed("hidden", "GPL-3.0-only");
+    upstream.add(&hidden);
+    admin.set_rules(json!([{"name": "licenses", "hide": licenses}])).await;
+    assert_eq!(status(&admin, &hidden).await, 403);
+    let list = admin.get("/pypi/simple/hidden/").await.text();
+    assert!(list.contains("--rule licenses"), "{list}");
+
     admin.set_rules(json!([{"name": "licenses", "deny": licenses}])).await;
     for (wheel, expected) in [(&free, 200), (&strict, 403), (&silent, 403)] {
         assert_eq!(status(&admin, wheel).await, expected, "{}", wheel.file_name());

@@ -62,6 +62,39 @@ async fn refused_gems_are_missing_or_name_their_rule() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn hide_stops_the_first_download_for_what_the_file_reveals() {
+    let upstream = GemUpstream::start().await;
+    let [used, strict] = ["1.0", "2.0"]
+        .map(|version| Gem::new("kit", version).with(|it| it.license = "GPL-3.0-only".to_owned()));
+    let (built, free) =
+        (Gem::new("kit", "3.0").with(|it| it.has_extension = true), Gem::new("kit", "4.0"));
+    for gem in [&used, &strict, &built, &free] {
+        upstream.add(gem);
+    }
+    let mut cluster = mirroring_gems(1, &upstream).start().await;
+    let admin = cluster.admin();
+    download(&admin, &used).await.expect_status(200);
+    admin.recorded("public_file_used", 1).await;
+
+    let scripts = json!({"name": "scripts", "hide": {"install_scripts": true}});
+    admin.set_rules(json!([scripts])).await;
+    download(&admin, &built).await.expect_status(403);
+    let licenses =
+        json!({"name": "licenses", "hide": {"upstream": "gems", "license_outside": ["MIT"]}});
+    admin.set_rules(json!([scripts, licenses])).await;
+    for (gem, status) in [(&strict, 403), (&strict, 403), (&used, 200), (&free, 200)] {
+        download(&admin, gem).await.expect_status(status);
+    }
+    assert_eq!(upstream.count(|path| path.ends_with(".gem")), 4);
+
+    cluster.nodes[0].kill();
+    cluster.nodes[0].start_and_wait().await;
+    assert_eq!(versions(&admin, "kit").await, ["1.0", "4.0"]);
+    cluster.cli("policy allow gems/kit@2.0 --rule licenses --reason SEC-1").ok().await;
+    download(&admin, &strict).await.expect_status(200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_yanked_platform_is_refused_after_15_minutes() {
     let upstream = GemUpstream::start().await;
     let (plain, java) = (Gem::new("native", "1.0"), Gem::new("native", "1.0-java"));

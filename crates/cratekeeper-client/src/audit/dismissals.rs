@@ -1,7 +1,9 @@
 //! Creates, lists and ends dismissals.
 
 use clap::Subcommand;
-use cratekeeper_api::{Dismissal, DismissalList, NewDismissal};
+use cratekeeper_api::policy_file::parse_rules;
+use cratekeeper_api::{Dismissal, DismissalList, NewDismissal, Policy};
+use cratekeeper_base::now_ms;
 
 use crate::client::Api;
 use crate::expiry::Expiry;
@@ -48,7 +50,9 @@ pub(super) async fn run(action: DismissalCommand, api: &Api, output: Output) -> 
             (done, api.delete(&PATH).query("advisory", advisory).query("packages", packages).await?)
         }
         DismissalCommand::Dismissals => {
-            return print::answer_as(output, &api.get(&PATH).await?, list);
+            print::answer_as(output, &api.get(&PATH).await?, list)?;
+            note_exceptions(api).await;
+            return Ok(());
         }
     };
     print::answer(output, &answer, || print::line(done));
@@ -63,4 +67,18 @@ fn list(DismissalList { dismissals }: DismissalList) {
         |it: Dismissal| [it.advisory, it.packages, it.until.to_string(), it.author, it.reason];
     let head = ["ADVISORY", "PACKAGES", "UNTIL", "BY", "REASON"];
     print::harmless_table(head, dismissals.into_iter().map(row));
+}
+
+/// Names the rules that act like dismissals. Prints nothing if the token may not read the policy.
+async fn note_exceptions(api: &Api) {
+    let policy: Option<Policy> =
+        api.get(&["policy"]).query("keeps_denials", true).json().await.ok();
+    let rules = policy.and_then(|it| parse_rules(&it).ok()).unwrap_or_default();
+    let in_force = rules.iter().filter(|it| it.until_ms.is_none_or(|end| now_ms() < end));
+    for rule in in_force.filter(|it| it.can_accept_advisories(&rules)) {
+        print::note(format!(
+            "the exception `{}` also accepts advisories in direct dependencies; see `cratekeeper policy show`",
+            rule.name
+        ));
+    }
 }

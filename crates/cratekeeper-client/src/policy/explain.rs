@@ -23,7 +23,7 @@ pub(super) fn explanation(
         "hidden" => {
             let effect = match recorded.in_use {
                 None => "builds use it only if their lock file contains it",
-                Some(true) => "new builds avoid it, but can download it because it is in use here",
+                Some(true) => "builds can still download it, because it is in use here",
                 Some(false) => "no one can download it, because no build here has used it before",
             };
             format!("is hidden{until} by the rule \"{rule}\": {effect}")

@@ -298,6 +298,7 @@ mod tests {
             unaffected: Vec::new(),
             severity: None,
             reported_s: 0,
+            aliases: Vec::new(),
         };
         let record = |changed: &[Advisory], gone: &[&str]| PolicyCommand::RecordAdvisories {
             changed: changed.to_vec(),

@@ -10,7 +10,8 @@ use serde::de::IgnoredAny;
 
 use crate::krate::{Requirement, Version};
 use crate::limits::{
-    ADVISORY_ARCHIVE_BYTES_MAX, ADVISORY_BYTES_MAX, ADVISORY_FILE_BYTES_MAX, ADVISORY_ID_CHARS_MAX,
+    ADVISORY_ALIASES_MAX, ADVISORY_ARCHIVE_BYTES_MAX, ADVISORY_BYTES_MAX, ADVISORY_FILE_BYTES_MAX,
+    ADVISORY_ID_CHARS_MAX,
 };
 use crate::mirror::public_advisory::{Severity, of_vector, seconds};
 use crate::name::{CanonicalName, CrateName};
@@ -30,6 +31,8 @@ pub struct Advisory {
     pub severity: Option<Severity>,
     /// Date of the report, in seconds since 1970. 0 if it is unknown.
     pub reported_s: u64,
+    /// IDs of the same problem in other databases, such as `CVE-2021-25900`.
+    pub aliases: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -125,9 +128,10 @@ struct Head {
     #[serde(default)]
     categories: Vec<String>,
     informational: Option<String>,
-    /// An unexpected type in these two must not hide the advisory.
+    /// An unexpected type in these three must not hide the advisory.
     cvss: Option<toml::Value>,
     date: Option<toml::Value>,
+    aliases: Option<toml::Value>,
     /// crates.io has removed the crate. Some advisories about malware have no other mark.
     #[serde(default, rename = "expect-deleted")]
     expect_deleted: bool,
@@ -170,6 +174,7 @@ impl Advisory {
         Ok(Some(Advisory {
             package: CrateName::parse(&advisory.package)?.canonical(),
             kind: advisory.kind(),
+            aliases: advisory.aliases(),
             id: advisory.id,
             patched: parse(&versions.patched)?,
             unaffected: parse(&versions.unaffected)?,
@@ -192,6 +197,12 @@ impl Advisory {
 }
 
 impl Head {
+    fn aliases(&self) -> Vec<String> {
+        let listed = self.aliases.iter().filter_map(toml::Value::as_array).flatten();
+        let valid = listed.filter_map(toml::Value::as_str).filter(|id| is_id(id) && *id != self.id);
+        valid.take(ADVISORY_ALIASES_MAX).map(str::to_owned).collect()
+    }
+
     fn kind(&self) -> AdvisoryKind {
         if self.categories.iter().any(|name| name == "malicious") {
             return AdvisoryKind::Malicious;
@@ -366,6 +377,17 @@ patched = []
             let file = ARRAYREF.replace(r#"categories = ["malicious"]"#, line);
             assert_eq!(parsed(&file).kind.as_str(), kind);
         }
+    }
+
+    #[test]
+    fn invalid_aliases_hide_no_advisory() {
+        let aliases = |line: &str| {
+            parsed(&ARRAYREF.replace("[versions]", &format!("{line}\n[versions]"))).aliases
+        };
+        assert_eq!(aliases("aliases = ['CVE-1', 7, '<b>', 'GHSA-a']"), ["CVE-1", "GHSA-a"]);
+        assert!(aliases("aliases = 7\nrelated = ['CVE-2']").is_empty());
+        let many = format!("aliases = [{}]", "'CVE-1',".repeat(100));
+        assert_eq!(aliases(&many).len(), ADVISORY_ALIASES_MAX);
     }
 
     #[test]

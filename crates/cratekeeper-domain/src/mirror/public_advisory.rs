@@ -152,6 +152,11 @@ impl PublicAdvisory {
             || (kind == AdvisoryKind::Vulnerable && !self.is_malware() && !self.is_unimportant)
     }
 
+    /// Returns `unmaintained`, `unsound` or `notice` for a note of RustSec.
+    pub fn informational(&self) -> Option<&'static str> {
+        (!self.is_malware() && self.kind != AdvisoryKind::Vulnerable).then(|| self.kind.as_str())
+    }
+
     /// Returns the ID that people know. Malware keeps its own.
     pub fn cve_or_id(&self) -> &str {
         let cve = self.ids().find(|id| !self.is_malware() && is_cve(id));
@@ -178,8 +183,12 @@ impl PublicAdvisory {
 
     /// Returns the first versions with a fix, in any order. Joined reports can disagree, and a fix counts only if all accept it.
     pub fn fixes(&self) -> impl Iterator<Item = AdvisoryVersion> {
-        let named = self.ranges.iter().filter_map(AffectedRange::fix);
-        named.map(AdvisoryVersion::installable).filter(|fix| !self.includes(fix))
+        // RustSec ends these after the last version that exists, which promises no later one.
+        let needs_version = self.ecosystem == Format::Crate.into()
+            && matches!(self.kind, AdvisoryKind::Malicious | AdvisoryKind::Unmaintained);
+        let ends = self.ranges.iter().filter_map(AffectedRange::fix);
+        let named = ends.filter(move |end| !(needs_version && end.is_lowest_prerelease()));
+        named.map(|end| end.to_fix(self.ecosystem)).filter(|fix| !self.includes(fix))
     }
 
     /// Returns the range that contains a version. A text that is no version is affected only if all versions are.

@@ -87,16 +87,38 @@ pub enum Condition {
     InstallScripts,
     /// The version has no attestation, but an earlier one has.
     ProvenanceDropped,
-    /// A vulnerability is at least this severe.
+    /// A vulnerability is at least this severe. It does match crates if the rule names their upstream.
     Severity(Severity),
 }
 
 impl Rule {
     pub(crate) fn is_about(&self, krate: &UpstreamCrateId) -> bool {
+        self.can_match_crates()
+            && self.conditions.iter().all(|condition| match condition {
+                Condition::Upstream(upstream) => upstream == krate.upstream(),
+                Condition::Crate(pattern) => pattern.includes(krate.lower_name()),
+                _ => true,
+            })
+    }
+
+    /// `severity` needs an upstream, so that a rule which was written for npm stops no cargo build.
+    pub fn can_match_crates(&self) -> bool {
         self.conditions.iter().all(|condition| match condition {
-            Condition::Upstream(upstream) => upstream == krate.upstream(),
-            Condition::Crate(pattern) => pattern.includes(krate.lower_name()),
+            Condition::Severity(_) => self.upstream().is_some(),
             _ => !condition.is_only_for_public_packages(),
+        })
+    }
+
+    /// Returns whether the rule would match crates if it named their upstream.
+    pub fn needs_upstream_for_crates(&self) -> bool {
+        let mut others = self.conditions.iter().filter(|it| !matches!(it, Condition::Severity(_)));
+        !self.can_match_crates() && !others.any(Condition::is_only_for_public_packages)
+    }
+
+    pub fn upstream(&self) -> Option<&UpstreamName> {
+        self.conditions.iter().find_map(|condition| match condition {
+            Condition::Upstream(name) => Some(name),
+            _ => None,
         })
     }
 

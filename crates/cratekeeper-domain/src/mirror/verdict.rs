@@ -294,6 +294,7 @@ mod tests {
             unaffected: Vec::new(),
             severity: None,
             reported_s: 0,
+            aliases: Vec::new(),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use cratekeeper_domain::{Format, PublicId, Rejection, shown};
+use cratekeeper_domain::{FetchedFile, Format, PublicId, Rejection, shown};
 
 use super::inventory::Inventory;
 use super::versions::PublicVersions;
@@ -106,6 +106,22 @@ impl PublicDocument<'_> {
             PublicDocument::Pypi(project) => project.versions(),
             PublicDocument::Inventory(format, inventory) => inventory.summary(*format),
             PublicDocument::Image(image) => image.versions(),
+        }
+    }
+
+    /// Adds the license that a file has revealed. Returns `None` if the document has no place for it.
+    pub fn with_license_of(&self, file: &FetchedFile) -> Option<PublicDocument<'static>> {
+        match self {
+            PublicDocument::Pypi(project) => {
+                project.with_license(&file.name, &file.license).map(PublicDocument::Pypi)
+            }
+            PublicDocument::Inventory(format, inventory) => {
+                let mut changed = inventory.clone();
+                let listed = changed.versions.iter_mut().find(|it| it.version == file.version)?;
+                listed.license = Some(file.license.clone());
+                Some(PublicDocument::Inventory(*format, changed))
+            }
+            PublicDocument::Npm(_) | PublicDocument::Image(_) => None,
         }
     }
 

@@ -116,8 +116,10 @@ impl Osv {
         let Some(kept) = self.find(ecosystem) else {
             return Coverage::NoSource;
         };
-        // A quiet ecosystem can have a week without reports, but the database has none. So this reveals a server with an old copy.
+        // A quiet ecosystem can have a week without reports, but a busy one has none. So that reveals a server with an old copy.
         let newest_s = self.lists.iter().filter_map(|it| Some(it.list()?.newest_s())).max();
+        let has_busy_list =
+            self.lists.iter().any(|it| changes_daily(it.ecosystem) && it.revision() > 0);
 
         let known = kept.known.borrow();
         let is_unread = known.list.is_none() || known.status.current_ms() == 0;
@@ -131,7 +133,8 @@ impl Osv {
             Some(list) => list,
         };
 
-        let database_ms = newest_s.unwrap_or(0).saturating_mul(1000);
+        let database_ms =
+            newest_s.filter(|_| has_busy_list).unwrap_or(u64::MAX).saturating_mul(1000);
         let folder_ms = renewed_ms(ecosystem, list.newest_s());
         let read_ms = known.status.current_ms().min(database_ms).min(folder_ms);
         match release {
@@ -143,15 +146,17 @@ impl Osv {
     }
 }
 
-/// Returns the latest time at which the copy of one ecosystem can have been renewed, from its newest report. The large ones change daily.
+/// Returns the latest time at which the copy of one ecosystem can have been renewed, from its newest report.
 fn renewed_ms(ecosystem: Ecosystem, newest_s: u64) -> u64 {
-    let newest_ms = newest_s.saturating_mul(1000);
+    let quiet_ms = if changes_daily(ecosystem) { 0 } else { QUIET_MS_MAX - AGE_MS_MAX };
+    newest_s.saturating_mul(1000).saturating_add(quiet_ms)
+}
+
+fn changes_daily(ecosystem: Ecosystem) -> bool {
     match ecosystem {
         Ecosystem::Debian
         | Ecosystem::Ubuntu
-        | Ecosystem::Package(Format::Npm | Format::Pypi | Format::Maven | Format::Go) => newest_ms,
-        Ecosystem::Alpine | Ecosystem::Package(_) => {
-            newest_ms.saturating_add(QUIET_MS_MAX - AGE_MS_MAX)
-        }
+        | Ecosystem::Package(Format::Npm | Format::Pypi | Format::Maven | Format::Go) => true,
+        Ecosystem::Alpine | Ecosystem::Package(_) => false,
     }
 }

@@ -4,6 +4,7 @@ mod accepting;
 mod fetching;
 mod gem;
 mod hashes;
+mod hiding;
 mod layers;
 mod listing;
 mod metadata;
@@ -34,6 +35,7 @@ use super::PublicMirror;
 use super::documents::Edition;
 use super::probes::Prober;
 use super::uses::{FileId, Uses};
+use crate::Osv;
 use crate::disk_space::DiskSpace;
 use crate::failure::MirrorFailure;
 use crate::growing_file::{Follower, GrowingFile, Growth, TarballBytes};
@@ -206,7 +208,7 @@ impl PublicMirror {
                         },
                         None => Lack::NoObject,
                     };
-                    self.fetch(id, name, known.map(Cow::into_owned), lack)
+                    self.fetch(id, name, known.map(Cow::into_owned), lack, None)
                 }
             };
             let waiting = self.files.storing.client_waits();
@@ -217,14 +219,15 @@ impl PublicMirror {
         })
     }
 
-    /// Fetches a new file for a rule that needs its license, and returns what is then known. No client gets its bytes.
+    /// Fetches a new file for a rule that needs its license, and returns what is then known. No client gets its bytes. Fails if a rule hides it.
     pub fn examine<'a>(
         self: &'a Arc<Self>,
+        osv: &'a Arc<Osv>,
         id: &'a PublicId,
         name: &'a str,
     ) -> BoxFuture<'a, Result<FetchedFile, MirrorFailure>> {
         Box::pin(async move {
-            let follower = self.fetch(id, name, None, Lack::NoObject);
+            let follower = self.fetch(id, name, None, Lack::NoObject, Some(Arc::clone(osv)));
             follower.finished().await?;
             self.files.known(id, name)?.ok_or_else(MirrorFailure::interrupted)
         })
@@ -237,8 +240,10 @@ impl PublicMirror {
         name: &str,
         known: Option<FetchedFile>,
         lack: Lack,
+        examined_with: Option<Arc<Osv>>,
     ) -> Follower {
-        let wanted = FileRequest { id: id.clone(), name: name.to_owned(), known, lack };
+        let wanted =
+            FileRequest { id: id.clone(), name: name.to_owned(), known, lack, examined_with };
         let (mirror, file) = (Arc::clone(self), (wanted.id.clone(), wanted.name.clone()));
         let growth = self.files.running.join(file, |growth| async move {
             let file = GrowingFile::new(growth);

@@ -236,7 +236,7 @@ impl PublicVerdicts {
         Judge::new(self, versions, now_ms)
     }
 
-    /// Returns whether a version of a gem would be denied if it had extensions, which only its file reveals.
+    /// Returns whether a version of a gem would be refused if it had extensions, which only its file reveals.
     pub fn needs_extensions(
         &self,
         versions: Option<&PublicVersions>,
@@ -245,9 +245,9 @@ impl PublicVerdicts {
     ) -> bool {
         self.id.format().facts().scripts_are_in_files && {
             let judge = self.at(versions, now_ms);
-            let mut facts = judge.version_named(version).facts;
-            facts.public.has_install_scripts = true;
-            matches!(judge.policy.verdict(&facts, now_ms), Verdict::Denied { .. })
+            let mut subject = judge.version_named(version);
+            subject.facts.public.has_install_scripts = true;
+            judge.refusal(&subject).is_some_and(|it| !it.spares_file())
         }
     }
 }

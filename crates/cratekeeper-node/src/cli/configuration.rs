@@ -269,6 +269,7 @@ async fn osv(settings: &Settings, report: &mut Report) {
     }
 
     if settings.upstreams.values().any(|it| it.format() == Format::Crate)
+        && settings.osv.iter().all(|it| it.ecosystem() != Format::Crate.into())
         && let Some(Ok(source)) =
             settings.osv.first().map(|it| it.for_ecosystem(Format::Crate.into()))
         && let Err(fault) = source.check().await

@@ -640,6 +640,7 @@ pub(super) struct Policy {
     /// new ones every 5 minutes. Until they were read once, no one can use public packages of that format. Without them,
     /// no rule can recognize malware in these packages, and audits fail. Once an SBOM names them, the leader also reads the other
     /// formats, `crates.io`, `Debian`, `Ubuntu` and `Alpine`. A mirror of crates uses `crates.io`, but also works without it.
+    /// A registry with only crates reads `crates.io` instead of npm.
     pub(super) osv: Option<String>,
     /// PEM file with additional CA certificates for the URLs in `advisories` and `osv`.
     pub(super) ca_file: Option<String>,

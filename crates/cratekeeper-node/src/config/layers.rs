@@ -77,7 +77,13 @@ pub(crate) fn load(sources: &Sources) -> anyhow::Result<ConfigFile> {
             )),
     );
     for assignment in &sources.set {
-        builder = builder.add_source(File::from_str(&snippet(assignment)?, FileFormat::Toml));
+        let line = snippet(assignment)?;
+        builder = match removed_key(assignment) {
+            Some(key) => {
+                builder.add_source(Config::builder().set_override(key, ValueKind::Nil)?.build()?)
+            }
+            None => builder.add_source(File::from_str(&line, FileFormat::Toml)),
+        };
     }
     let merged = builder.build().context("cannot read the configuration")?;
     refuse_unknown_keys(&merged.cache)?;
@@ -210,6 +216,16 @@ pub(crate) fn snippet(assignment: &str) -> anyhow::Result<String> {
     }
     let quoted = toml::Value::String(value.to_owned());
     Ok(format!("{key} = {quoted}\n"))
+}
+
+/// Returns the key of `section.key=` if it is optional. For lists, and for texts with a default, an empty value has a meaning.
+pub(crate) fn removed_key(assignment: &str) -> Option<&str> {
+    let (key, value) =
+        assignment.split_once('=').map(|(key, value)| (key.trim(), unquoted(value)))?;
+    let general = documented(key);
+    let (section, name) = general.rsplit_once('.')?;
+    (value.is_empty() && defaults()[section].get(name)?.is_null() && !accepts(key, "[\"x\"]"))
+        .then_some(key)
 }
 
 /// Returns whether values of this kind fit the key.

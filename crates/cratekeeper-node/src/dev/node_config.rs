@@ -9,7 +9,7 @@ use url::Url;
 
 use super::DevArguments;
 use super::directory::{Directory, NodeEntry, replace};
-use crate::config::snippet;
+use crate::config::{removed_key, snippet};
 
 const FILE_HEADER: &str = "# `cratekeeper dev` writes this file at every start. Use `--set section.key=value` to change a setting.\n\n";
 
@@ -39,11 +39,10 @@ pub(super) fn write(
     let mut config = render(directory, entry, entries, public_url, level)?;
     merge(&mut config, mirrors.clone());
     for assignment in arguments.assignments() {
-        merge(&mut config, snippet(assignment)?.parse()?);
-    }
-    // An empty value turns off a source of advisories that `--mirror` has added.
-    if let Some(Value::Table(policy)) = config.get_mut("policy") {
-        policy.retain(|_, value| value.as_str() != Some(""));
+        match removed_key(assignment) {
+            Some(key) => _ = remove(&mut config, key),
+            None => merge(&mut config, snippet(assignment)?.parse()?),
+        }
     }
     enable_formats(&mut config);
     serve_localhost(&mut config);
@@ -123,6 +122,14 @@ fn serve_localhost(config: &mut Table) {
     if at_localhost.as_deref() != public_url {
         let urls: Vec<Value> = at_localhost.into_iter().map(Value::from).collect();
         http.insert("other_urls".to_owned(), urls.into());
+    }
+}
+
+/// Removes a key such as `policy.osv`, and returns its value.
+fn remove(config: &mut Table, key: &str) -> Option<Value> {
+    match key.split_once('.') {
+        Some((section, rest)) => remove(config.get_mut(section)?.as_table_mut()?, rest),
+        None => config.remove(key),
     }
 }
 

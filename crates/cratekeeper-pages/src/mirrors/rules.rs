@@ -109,7 +109,8 @@ impl RuleRow {
             None => "despite its denial".to_owned(),
         });
         let parts = conditions.into_iter().map(condition_in_words);
-        Vec::from_iter(parts.chain(overridden)).join(", ")
+        let limit = self.rule.needs_upstream_for_crates().then(|| "except in crates".to_owned());
+        Vec::from_iter(parts.chain(limit).chain(overridden)).join(", ")
     }
 
     fn author(&self, now_ms: u64) -> Markup {

@@ -126,6 +126,7 @@ impl Finding {
             severity: advisory.rating().to_string(),
             rated: advisory.severity.is_some(),
             malware: self.is_malware(),
+            informational: advisory.informational().map(str::to_owned),
             summary: advisory.summary.clone(),
             url: advisory.url(),
             fixed_in: self.fix.as_ref().map(ToString::to_string),

@@ -12,7 +12,7 @@ use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
     AdvisoryVersion, CRATES_IO, CanonicalName, Choices, CrateName, Dependency, Fault, Format,
     NeededPackage, OwnVersion, PackageId, PackagePart, Policy, Problem, PublicId, Rule, StreamId,
-    UpstreamCrateId, Version, VersionFacts, Visibility, license_fault,
+    UpstreamCrateId, UpstreamName, Version, VersionFacts, Visibility, license_fault,
 };
 use cratekeeper_formats::sbom::Component;
 use cratekeeper_mirror::public::PublicMirror;
@@ -21,6 +21,7 @@ use tokio::runtime::Handle;
 use tokio::time::timeout;
 
 use crate::app::App;
+use crate::audit::expected::ExpectedNames;
 use crate::audit::findings::{Finding, advisories_of};
 use crate::audit::gaps::Gap;
 use crate::audit::verdict::{Concern, Dependencies, hash};
@@ -92,7 +93,7 @@ impl<'a> Examiner<'a> {
         Ok(visible.iter().take(PROBLEMS_MAX).map(|it| it.problem.clone()).collect())
     }
 
-    /// Examines a version of any format. Without a mirror, only lists show what is wrong with public packages.
+    /// Examines a version of any format. Without a mirror, only lists show what is wrong with public packages other than crates.
     pub async fn of_release(
         &mut self,
         id: &PackageId,
@@ -116,7 +117,7 @@ impl<'a> Examiner<'a> {
 
     fn of_crate(&mut self, facts: &VersionFacts) -> Result<Dependencies, ReadError> {
         let needed = facts.dependencies.iter().filter(|dependency| dependency.is_for_users());
-        let mut sources = Vec::from_iter(needed.clone().filter_map(|it| source_of(self.app, it)));
+        let mut sources = Vec::from_iter(needed.clone().filter_map(|it| self.source_of(it)));
         let mirrored = sources.iter().find(|it| matches!(it, StreamId::Upstream(_)));
         let gap = mirrored.and_then(|_| self.gap_of(Format::Crate));
 
@@ -141,7 +142,8 @@ impl<'a> Examiner<'a> {
             let is_new = |new: &Arc<_>| !concerns.iter().any(|it| Arc::ptr_eq(it, new));
             concerns.extend(self.decided[&key].clone().filter(is_new));
         }
-        Ok(Dependencies { concerns, gap, streams: sources.iter().map(hash).collect() })
+        let expected = Some(ExpectedNames::new(facts));
+        Ok(Dependencies { concerns, gap, expected, streams: sources.iter().map(hash).collect() })
     }
 
     async fn of_needs(
@@ -165,7 +167,7 @@ impl<'a> Examiner<'a> {
                 gap = Some(Gap::Dependencies);
             }
         }
-        Ok(Dependencies { concerns, gap, streams: streams.into() })
+        Ok(Dependencies { concerns, gap, expected: None, streams: streams.into() })
     }
 
     async fn public_problem(
@@ -192,6 +194,16 @@ impl<'a> Examiner<'a> {
         Ok(requirements::unavoidable(id, needed, &versions, &advisories))
     }
 
+    /// Like [`source_of`], but crates.io needs no mirror: its advisories alone show which requirements admit no fix.
+    fn source_of(&self, dependency: &Dependency) -> Option<StreamId> {
+        source_of(self.app, dependency).or_else(|| {
+            dependency.registry.as_deref().filter(|it| *it == CRATES_IO)?;
+            let name = dependency.crate_name().to_ascii_lowercase();
+            let upstream = UpstreamName::parse("crates-io").ok()?;
+            UpstreamCrateId::new(upstream, &name).ok().map(StreamId::Upstream)
+        })
+    }
+
     fn gap_of(&self, format: Format) -> Option<Gap> {
         Gap::of_advisories(&self.app.mirrors.osv, format.into(), None, self.now_ms)
     }
@@ -207,7 +219,8 @@ impl<'a> Examiner<'a> {
             let all = advisories_of(&self.app.mirrors.osv, &component).into_iter();
             // An audit joins more twins than a rule, so a report can have become an alias.
             let named = all.filter(|advisory| advisory.ids().any(|id| ids.contains(id)));
-            let fix = problem.fixed_in.as_ref().and_then(|it| AdvisoryVersion::parse(*format, it));
+            let fix =
+                problem.fixed_in.as_ref().and_then(|it| AdvisoryVersion::parse_fix(*format, it));
             findings.extend(named.map(|advisory| {
                 Arc::new(Finding { fix: fix.clone(), ..Finding::new(&advisory, &component, None) })
             }));
@@ -218,7 +231,7 @@ impl<'a> Examiner<'a> {
     }
 
     fn problem_of(&self, dependency: &Dependency) -> Result<Option<Problem>, ReadError> {
-        let Some(source) = &source_of(self.app, dependency) else {
+        let Some(source) = &self.source_of(dependency) else {
             return Ok(None);
         };
         let choices = self.choices(source)?;
@@ -282,8 +295,7 @@ impl<'a> Examiner<'a> {
             StreamId::Upstream(krate) => {
                 let recorded = cluster.upstream_crate(krate)?;
                 let mirror = self.app.mirrors.get(krate.upstream().as_str());
-                let is_on_crates_io =
-                    mirror.is_some_and(|it| it.lock_source().ends_with(CRATES_IO));
+                let is_on_crates_io = mirror.is_none_or(|it| it.lock_source().ends_with(CRATES_IO));
                 Ok(Choices::of_mirrored(krate, recorded.as_ref(), is_on_crates_io, policy, now_ms))
             }
             _ => Ok(Choices::default()),

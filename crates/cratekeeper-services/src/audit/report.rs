@@ -9,11 +9,11 @@ use cratekeeper_domain::{AdvisoryVersion, Ecosystem, Severity, Visibility};
 use cratekeeper_formats::sbom::{Component, Sbom};
 
 use super::dismissals::{Dismissals, dismissal_to_api};
-use super::findings::{Finding, Fold, advised_version, advisories_of, findings_among, findings_of};
+use super::findings::{Finding, advised_version, advisories_of, findings_among, findings_of};
 use super::gaps::{Gap, section_of};
 use super::own::{is_hidden, is_own};
-use super::sentences::{self, Counts};
-use super::unchecked::name_unchecked;
+use super::sentences::{self, Counts, FoldedCounts};
+use super::unchecked::{name_local_crates, name_unchecked};
 use super::verdict::{Concern, Dependencies, verdict};
 use crate::app::App;
 
@@ -29,6 +29,8 @@ pub struct Contents {
     pub notes: BTreeSet<&'static str>,
     /// True if the caller has sent the list. The answer must then not depend on whether a hidden package exists.
     pub is_file: bool,
+    /// True for a crate that is judged only by its requirements.
+    pub is_library: bool,
 }
 
 /// Sorts findings into a report.
@@ -36,7 +38,7 @@ struct Rows<'a> {
     report: &'a mut AuditReport,
     dismissals: &'a Dismissals,
     all: bool,
-    all_lack_a_fix: bool,
+    folded: FoldedCounts,
 }
 
 /// Compares contents with the advisories. `all` also lists folded findings. Blocks for a moment.
@@ -74,10 +76,15 @@ pub fn audit(
     report.packages = counted.len() as u64 + u64::from(contents.list.nameless());
     let reader = (!contents.is_file).then_some(visibility);
     counts.has_unchecked = name_unchecked(&app.cluster, reader, &contents.list, &mut report)?;
+    counts.has_unchecked |= name_local_crates(app, reader, &contents.list, &mut report)?;
+    counts.is_library = contents.is_library;
+    report.has_sbom = !contents.is_file && contents.list != Sbom::default();
 
     // Gaps come first. If advisories arrived after the comparison, both their gap and their findings would be missing.
     let (osv, now_ms) = (&app.mirrors.osv, app.cluster.time_ms());
     report.gaps = contents.gaps;
+    let expected = contents.dependencies.expected.as_ref().filter(|_| report.has_sbom);
+    report.gaps.extend(expected.and_then(|it| it.gap_in(&contents.list)).map(|it| it.to_api(None)));
     report.gaps.extend(Gap::of_guesses(contents.list.components()).map(|it| it.to_api(None)));
     let mut notes = contents.notes;
     for (ecosystem, distribution) in
@@ -94,7 +101,7 @@ pub fn audit(
     report.gaps_dismissal = accepted.filter(|_| !report.gaps.is_empty()).map(dismissal_to_api);
 
     report.verdict = verdict([], !report.gaps.is_empty(), dismissals);
-    let mut rows = Rows { report: &mut report, dismissals, all, all_lack_a_fix: true };
+    let mut rows = Rows { report: &mut report, dismissals, all, folded: FoldedCounts::default() };
     for ((package, ..), component) in &public {
         let advisories = advisories_of(osv, component);
         rows.add(package, findings_among(&advisories, component), |remaining| {
@@ -107,7 +114,7 @@ pub fn audit(
     for concern in contents.dependencies.seen_by(&app.cluster, visibility)? {
         rows.add_dependency(concern, &contents.list);
     }
-    let all_lack_a_fix = rows.all_lack_a_fix;
+    let folded = rows.folded;
 
     let rank = |severity: &str| Reverse(Severity::parse(severity).ok());
     report
@@ -115,7 +122,7 @@ pub fn audit(
         .sort_by_key(|it| (!it.findings.iter().any(|it| it.malware), rank(&it.severity)));
     report.folded.sort_by_cached_key(|it| rank(&it.severity));
     report.dismissed.sort_by_key(|it| rank(&it.severity));
-    report.folded_summary = sentences::folded(&report, all_lack_a_fix);
+    report.folded_summary = sentences::folded(&report, &folded);
     report.summary = sentences::summary(&report, &counts);
     let texts = notes.into_iter().map(str::to_owned);
     report.notes.extend(texts.chain(sentences::notes(&counts)));
@@ -138,8 +145,8 @@ impl Rows<'_> {
                     dismissal: Some(dismissal_to_api(dismissal)),
                     ..finding.to_api(package)
                 });
-            } else if let Some(fold) = finding.fold {
-                self.all_lack_a_fix &= fold == Fold::NoFix;
+            } else if finding.fold.is_some() {
+                self.folded.add(package, &finding);
                 report.folded_count += 1;
                 report.folded.extend(self.all.then(|| finding.to_api(package)));
             } else {

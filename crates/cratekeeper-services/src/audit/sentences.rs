@@ -1,9 +1,11 @@
 //! The summary and the notes of an audit. The command line and the pages show them as they are.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_api::{AuditReport, Upgrade};
+use cratekeeper_api::{AuditReport, AuditedPackage, Upgrade};
 use cratekeeper_domain::words::{counted, plural, some_of};
+
+use super::findings::{Finding, Fold};
 
 /// Maximum number of packages in a note.
 const NAMED_MAX: usize = 10;
@@ -13,6 +15,7 @@ const NAMED_MAX: usize = 10;
 pub(super) struct Counts {
     pub(super) own: u64,
     pub(super) has_unchecked: bool,
+    pub(super) is_library: bool,
     /// Own packages that would have findings if they were public.
     pub(super) namesakes: BTreeSet<String>,
 }
@@ -40,7 +43,11 @@ pub(super) fn summary(report: &AuditReport, counts: &Counts) -> String {
     if report.packages == 0 && !report.gaps.is_empty() {
         return "not checked".to_owned();
     }
-    let mut parts = vec![counted(report.packages, "package")];
+    let mut parts = vec![match report.packages {
+        _ if counts.is_library => "library, judged by its requirements".to_owned(),
+        0 => "no dependencies".to_owned(),
+        count => counted(count, "package"),
+    }];
 
     let is_malware = |upgrade: &&Upgrade| upgrade.findings.iter().any(|it| it.malware);
     let (malware, others): (Vec<_>, Vec<_>) = report.upgrades.iter().partition(is_malware);
@@ -74,15 +81,46 @@ pub(super) fn summary(report: &AuditReport, counts: &Counts) -> String {
     parts.join("; ")
 }
 
-/// Returns a sentence such as "41 more have no fix", without a period.
-pub(super) fn folded(report: &AuditReport, all_lack_a_fix: bool) -> Option<String> {
-    let count = report.folded_count;
+/// The folded findings of a report.
+#[derive(Default)]
+pub(super) struct FoldedCounts {
+    vulnerabilities: u64,
+    without_fix: u64,
+    /// Names of the crates with a note of RustSec, by its kind.
+    notes: BTreeMap<&'static str, BTreeSet<String>>,
+}
+
+impl FoldedCounts {
+    pub(super) fn add(&mut self, package: &AuditedPackage, finding: &Finding) {
+        if let (Some(kind), Some(Fold::Unimportant)) =
+            (finding.advisory.informational(), finding.fold)
+        {
+            self.notes.entry(kind).or_default().insert(package.name.clone());
+        } else {
+            self.vulnerabilities += 1;
+            self.without_fix += u64::from(finding.fold == Some(Fold::NoFix));
+        }
+    }
+}
+
+/// Returns a sentence such as "41 more have no fix; 2 crates are unmaintained", without a period.
+pub(super) fn folded(report: &AuditReport, counts: &FoldedCounts) -> Option<String> {
+    let notes = counts.notes.iter().map(|(kind, crates)| match *kind {
+        "notice" => plural(crates.len(), "crate has", "crates have") + " a notice",
+        _ => format!("{} {kind}", plural(crates.len(), "crate is", "crates are")),
+    });
+    let parts = Vec::from_iter(folded_vulnerabilities(report, counts).into_iter().chain(notes));
+    (!parts.is_empty()).then(|| parts.join("; "))
+}
+
+fn folded_vulnerabilities(report: &AuditReport, counts: &FoldedCounts) -> Option<String> {
+    let count = counts.vulnerabilities;
     let subject = match (count, report.upgrades.is_empty()) {
         (0, _) => return None,
         (_, true) => plural(count, "vulnerability", "vulnerabilities"),
         (_, false) => format!("{count} more"),
     };
-    let reason = match (count, all_lack_a_fix) {
+    let reason = match (count, counts.without_fix == count) {
         (1, true) => "has no fix",
         (_, true) => "have no fix",
         (1, false) => "is unimportant, or is left to the distribution or the host",

@@ -23,6 +23,11 @@ pub(super) fn add_downloaded(
         return Ok(Vec::new());
     }
     let mut warnings = Vec::from_iter(gaps(app).map(Warning::Advisories));
+    let has_alias =
+        question.advisories.iter().any(|id| id.starts_with("CVE-") || id.starts_with("GHSA-"));
+    if has_alias && app.cluster.policy()?.advisories.lacks_aliases() {
+        warnings.push(Warning::NoAliases);
+    }
 
     let is_asked = |it: &PublicAdvisory| it.ids().any(|id| question.advisories.contains(id));
     let mut found = downloaded(app, is_asked, 0)?;

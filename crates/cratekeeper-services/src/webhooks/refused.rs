@@ -5,9 +5,9 @@ use std::sync::Arc;
 use cratekeeper_api::{NewlyRefused, ReplayReport};
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
-use cratekeeper_domain::{Event, FindingsEvent, PublicEvent, RecordedEvent, StreamId};
+use cratekeeper_domain::{Event, FindingsEvent, PolicyEvent, PublicEvent, RecordedEvent, StreamId};
 use cratekeeper_mirror::public::newly_refused::{DeniedVersion, PublicUses};
-use cratekeeper_mirror::reported_by_osv;
+use cratekeeper_mirror::{omit_reported_by_osv, reported_by_osv};
 use serde::Serialize;
 
 use super::Webhook;
@@ -48,7 +48,7 @@ pub(super) fn refused_by(
     webhook: &Arc<Webhook>,
     recorded: &RecordedEvent,
 ) -> Result<Option<RefusedVersions>, ReadError> {
-    let replayed = match (&recorded.stream, &recorded.event) {
+    let mut replayed = match (&recorded.stream, &recorded.event) {
         (StreamId::Public(id), Event::Public(PublicEvent::PublicVersionRemoved { version })) => {
             if !webhook.includes(id.package()) {
                 return Ok(None);
@@ -73,6 +73,9 @@ pub(super) fn refused_by(
             }
         }
     };
+    if let Event::Policy(PolicyEvent::AdvisoriesRead { .. }) = recorded.event {
+        omit_reported_by_osv(&app.cluster, &mut replayed)?;
+    }
     if replayed.total == 0 {
         return Ok(None);
     }

@@ -94,7 +94,7 @@ message! { AffectedPackage = pb::AffectedPackage { package, releases, advisories
 message! { FetchedFile = pb::FetchedFile { name, version, checksum, bytes, license, object } }
 message! { FirstSeen = pb::FirstSeen { version, published_ms, yanked_ms, license } }
 message! { Advisory = pb::Advisory {
-    id, package, kind, patched, unaffected, severity, reported_s,
+    id, package, kind, patched, unaffected, severity, reported_s, aliases,
 } }
 
 oneof! { Condition = ConditionOneof {

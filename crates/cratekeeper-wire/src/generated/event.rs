@@ -1061,6 +1061,9 @@ pub struct Advisory {
     /// Date of the report, in seconds since 1970. 0 if it is unknown.
     #[prost(uint64, tag = "7")]
     pub reported_s: u64,
+    /// IDs of the same problem in other databases. Releases before 0.7.0 ignore this field.
+    #[prost(string, repeated, tag = "8")]
+    pub aliases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// A trusted pipeline: jobs with certain claims can act as an account.
 #[derive(Clone, PartialEq, ::prost::Message)]

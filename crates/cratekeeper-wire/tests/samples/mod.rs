@@ -152,6 +152,7 @@ pub(crate) fn advisory() -> Advisory {
         unaffected: vec![requirement("<1.0.0")],
         severity: None,
         reported_s: 0,
+        aliases: Vec::new(),
     }
 }
 

@@ -47,6 +47,13 @@ impl CrateAdvisories {
         self.osv.revision()
     }
 
+    /// Returns whether the advisories have only RustSec's own IDs, as releases before 0.7.0 have recorded them.
+    pub fn lacks_aliases(&self) -> bool {
+        self.osv_revision() == 0
+            && !self.rustsec.is_empty()
+            && self.rustsec.values().all(|it| it.aliases.is_empty())
+    }
+
     /// Returns what the history has, by ID.
     pub fn recorded(&self) -> &BTreeMap<String, Advisory> {
         &self.rustsec
@@ -98,6 +105,7 @@ impl From<&Advisory> for PublicAdvisory {
     fn from(advisory: &Advisory) -> PublicAdvisory {
         let mut public = PublicAdvisory::new(Format::Crate.into(), &advisory.id, advisory.severity);
         public.set_kind(advisory.kind);
+        public.aliases.clone_from(&advisory.aliases);
         public.ranges = affected_ranges(advisory);
         public
     }
@@ -148,6 +156,7 @@ mod tests {
                 unaffected: Vec::new(),
                 severity: None,
                 reported_s: 0,
+                aliases: Vec::new(),
             };
             let converted = PublicAdvisory::from(&advisory);
             for text in versions {

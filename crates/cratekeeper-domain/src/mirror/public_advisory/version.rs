@@ -38,22 +38,41 @@ impl AdvisoryVersion {
         Some(AdvisoryVersion { order, text })
     }
 
-    pub(super) fn of_crate(version: &Version) -> AdvisoryVersion {
+    pub(crate) fn of_crate(version: &Version) -> AdvisoryVersion {
         AdvisoryVersion {
             order: VersionOrder::Semver(version.without_build()),
             text: Box::default(),
         }
     }
 
-    /// Turns a bound such as `1.2.0-0`, which precedes all prereleases, into a version that people can install.
-    pub(super) fn installable(&self) -> AdvisoryVersion {
-        let mut version = self.clone();
-        if let VersionOrder::Semver(semantic) = &mut version.order
-            && semantic.pre.as_str() == "0"
+    /// Parses how a fix is displayed, which can be a bound such as `>0.7.19`.
+    pub fn parse_fix(format: Format, text: &str) -> Option<AdvisoryVersion> {
+        let Some(last) = text.strip_prefix('>') else {
+            return AdvisoryVersion::parse(format, text);
+        };
+        let semver::Version { major, minor, patch, .. } = last.parse().ok()?;
+        let bound = Version::lowest_of(major, minor, patch.checked_add(1)?);
+        Some(AdvisoryVersion::of_crate(&bound).to_fix(format.into()))
+    }
+
+    /// Returns whether this is a bound such as `1.2.0-0`, which precedes all prereleases.
+    pub(super) fn is_lowest_prerelease(&self) -> bool {
+        matches!(&self.order, VersionOrder::Semver(semantic) if semantic.pre.as_str() == "0")
+    }
+
+    /// Turns such a bound into its release. For crates, `0.7.20-0` comes from RustSec's `> 0.7.19`. It keeps that spelling, because 0.7.20 may not exist.
+    pub(super) fn to_fix(&self, ecosystem: Ecosystem) -> AdvisoryVersion {
+        let mut fix = self.clone();
+        if let VersionOrder::Semver(semantic) = &mut fix.order
+            && self.is_lowest_prerelease()
         {
             semantic.pre = semver::Prerelease::EMPTY;
+            if ecosystem == Format::Crate.into() && semantic.patch > 0 {
+                fix.text =
+                    format!(">{}.{}.{}", semantic.major, semantic.minor, semantic.patch - 1).into();
+            }
         }
-        version
+        fix
     }
 
     /// Returns the text in a stored range, where `!` marks a fix. So an epoch of Python ends with `:`, like one of Debian.
@@ -71,7 +90,7 @@ impl AdvisoryVersion {
 
 impl fmt::Display for AdvisoryVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.order.spelling().unwrap_or(&self.text).fmt(f)
+        self.order.spelling().filter(|_| self.text.is_empty()).unwrap_or(&self.text).fmt(f)
     }
 }
 

@@ -11,7 +11,7 @@ use crate::name::PublicId;
 use crate::rejection::{Rejection, invalid, shown};
 
 impl Condition {
-    /// Returns whether the condition matches no crate. Only releases with public packages know these.
+    /// Returns whether the condition alone matches no crate. Only releases with public packages know these.
     pub(crate) fn is_only_for_public_packages(&self) -> bool {
         match self {
             Condition::Package(_)
@@ -108,7 +108,7 @@ impl Rule {
         conditions.any(Condition::is_only_for_public_packages)
     }
 
-    pub(crate) fn severity(&self) -> Option<Severity> {
+    pub fn severity(&self) -> Option<Severity> {
         let mut conditions = self.conditions.iter();
         conditions.find_map(|condition| match condition {
             Condition::Severity(least) => Some(*least),
@@ -130,7 +130,10 @@ impl Rule {
         let format = self.named_format();
         let is_ordered = |it: &Format| it.facts().has_comparison_ranges;
         self.conditions.iter().try_for_each(|condition| match condition {
-            Condition::Crate(_) => invalid(format!(
+            Condition::Crate(_) if self.needs_upstream_for_crates() => invalid(format!(
+                "the rule `{name}` matches no crate: `severity` needs their upstream. Add it, as in `upstream = \"crates-io\"`"
+            )),
+            Condition::Crate(_) if !self.can_match_crates() => invalid(format!(
                 "the rule `{name}` names a crate, but has a condition that only public packages can meet; use `package`, or two rules"
             )),
             Condition::Package(pattern) if !pattern.format().can_be_public() => invalid(format!(
@@ -209,6 +212,7 @@ mod tests {
             (vec![package("npm:@axios/*")], false, false),
             (vec![Condition::InstallScripts, early()], false, true),
             (vec![Condition::Severity(Severity::Low)], false, true),
+            (vec![upstream("crates-io"), Condition::Severity(Severity::Low)], true, false),
         ] {
             let deny = rule("a", Effect::Deny, &conditions);
             let reached = (deny.is_about(&krate), deny.is_about_public(&id));

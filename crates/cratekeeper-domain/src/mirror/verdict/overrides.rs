@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use super::{CratePolicy, PackagePolicy};
-use crate::mirror::advisory::{AdvisoryKind, AdvisoryPattern};
+use crate::mirror::advisory::{AdvisoryKind, AdvisoryPattern, is_id};
 use crate::mirror::mirrored_facts::MirroredFacts;
 use crate::mirror::public_advisory::PublicAdvisory;
 use crate::mirror::rule::{Condition, Effect, Rule};
@@ -24,13 +24,13 @@ impl<'a> CratePolicy<'a> {
         self.advisories.iter().copied().filter(is_open).collect()
     }
 
-    /// Returns whether an `allow` rule names the advisory or a rule about it. One without names accepts all but malware, see `is_meant`.
+    /// Returns whether an `allow` rule names the advisory or a rule about it. Without names, it must be about the advisory itself:
+    /// allowing a download says nothing about vulnerabilities.
     fn accepts(&self, allow: &Rule, advisory: &PublicAdvisory) -> bool {
         let mut rules = self.rules.iter();
         allow.names_advisory(advisory)
             || rules.any(|rule| allow.names(&rule.name) && rule.is_about_advisory(advisory))
-            || (allow.overrides.is_empty()
-                && (!advisory.is_malware() || self.is_about_malware(allow)))
+            || (allow.overrides.is_empty() && allow.is_about_advisory(advisory))
     }
 }
 
@@ -69,6 +69,19 @@ impl<V: Display + PartialEq + ?Sized> PackagePolicy<'_, V> {
 }
 
 impl Rule {
+    /// Returns whether this rule, which is one of `all`, can end a finding about a direct dependency on a crate.
+    pub fn can_accept_advisories(&self, all: &[Rule]) -> bool {
+        let is_about_advisories =
+            |rule: &Rule| rule.advisory().is_some() || rule.severity().is_some();
+        let leads_to_advisory = |name: &String| {
+            all.iter().find(|it| it.name == *name).map_or_else(|| is_id(name), is_about_advisories)
+        };
+        self.effect == Effect::Allow
+            && self.can_match_crates()
+            && (self.overrides.iter().any(leads_to_advisory)
+                || (self.overrides.is_empty() && is_about_advisories(self)))
+    }
+
     /// Returns whether the rule overrides an advisory. Other IDs of malware look like those of vulnerabilities, and its report will also name
     /// later malware. So they count only in a rule about versions.
     fn names_advisory(&self, advisory: &PublicAdvisory) -> bool {

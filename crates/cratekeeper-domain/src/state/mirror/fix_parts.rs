@@ -182,6 +182,7 @@ mod tests {
             unaffected: Vec::new(),
             severity: None,
             reported_s: 0,
+            aliases: Vec::new(),
         }
     }
 

@@ -6,7 +6,9 @@ use super::{Fault, Problem};
 use crate::checksum::Checksum;
 use crate::krate::requirement::first_match;
 use crate::krate::{Dependency, Version};
-use crate::mirror::{CratePolicy, MirroredFacts, PublicAdvisory, PublicFacts, Verdict};
+use crate::mirror::{
+    AdvisoryVersion, CratePolicy, MirroredFacts, PublicAdvisory, PublicFacts, Verdict,
+};
 use crate::name::UpstreamCrateId;
 use crate::state::mirror::policy::Policy;
 use crate::state::mirror::upstream::UpstreamCrate;
@@ -21,6 +23,8 @@ pub struct Choices {
     versions: Vec<Choice>,
     /// First versions without a vulnerability, as the advisories name them.
     fixes: Vec<Version>,
+    /// Fixes such as `>0.7.19`. They are advice, but do not show that a version exists.
+    bounds: Vec<AdvisoryVersion>,
     /// True if there can be newer versions than the recorded ones.
     is_mirrored: bool,
     /// Vulnerabilities of a mirrored crate that no build has needed yet. Its versions are unknown.
@@ -74,7 +78,13 @@ impl Choices {
         // Exceptions for single versions do not matter if no build has needed one.
         let open = judge.open(&unknown(&Version::FIRST)).into_iter();
         let unrecorded = open.filter(|_| recorded.is_none()).cloned().collect();
-        Choices { versions, fixes: judge.fixes(), is_mirrored: true, unrecorded }
+        Choices {
+            versions,
+            fixes: judge.fixes(),
+            bounds: judge.bounds(),
+            is_mirrored: true,
+            unrecorded,
+        }
     }
 
     /// `public` is the crate with the same name on crates.io. Its advisories are about the own versions that are copies.
@@ -99,8 +109,9 @@ impl Choices {
         };
         let mut versions: Vec<Choice> = versions.into_iter().map(choice).collect();
         versions.sort_by(|one, other| one.version.cmp(&other.version));
-        let fixes = judge.map(|(judge, _)| judge.fixes()).unwrap_or_default();
-        Choices { versions, fixes, ..Choices::default() }
+        let (fixes, bounds) =
+            judge.map(|(judge, _)| (judge.fixes(), judge.bounds())).unwrap_or_default();
+        Choices { versions, fixes, bounds, ..Choices::default() }
     }
 
     /// Returns the problem of a dependency if no version that matches is without a fault. Other versions do not matter, because new builds
@@ -189,7 +200,8 @@ impl Choices {
             self.versions.iter().filter(|it| it.fault.is_none()).map(|choice| &choice.version);
         let unknown = self.fixes.iter().filter(|fix| !self.has(fix));
         let later = good.chain(unknown).filter(|it| version < it && it.semver().pre.is_empty());
-        later.min().map(ToString::to_string)
+        let bounds = self.bounds.iter().filter(|it| AdvisoryVersion::of_crate(version) < **it);
+        later.min().map(ToString::to_string).or_else(|| bounds.min().map(ToString::to_string))
     }
 }
 
@@ -248,6 +260,15 @@ impl<'a> Judge<'a> {
             }
             _ => Fault::Refused { rule },
         }
+    }
+
+    fn bounds(&self) -> Vec<AdvisoryVersion> {
+        let open = self.open(&unknown(&Version::FIRST));
+        let bounds = open
+            .iter()
+            .flat_map(|it| it.fixes())
+            .filter(|fix| Version::parse(&fix.to_string()).is_err());
+        bounds.filter(|bound| !open.iter().any(|it| it.includes(bound))).collect()
     }
 
     /// Returns the first versions after each vulnerability that have no other fault.
@@ -342,6 +363,7 @@ mod tests {
             unaffected: parse(unaffected),
             severity: None,
             reported_s: 0,
+            aliases: Vec::new(),
         }
     }
 
@@ -434,7 +456,7 @@ mod tests {
         for (overrides, expected) in [
             (vec!["A-1"], "fine"),
             (vec!["unsafe"], "fine"),
-            (vec![], "fine"),
+            (vec![], "A-1, then 0.4.2"),
             (vec!["licenses"], "A-1, then 0.4.2"),
         ] {
             allow.overrides = overrides.iter().map(|name| (*name).to_owned()).collect();

@@ -51,6 +51,9 @@ pub(super) struct File {
     /// Where the upstream has its attestations.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) provenance: Option<String>,
+    /// Only for a file that a rule has hidden before its first use. Lists have no licenses.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) license: Option<String>,
     /// What the upstream lists under this name instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) changed: Option<Box<File>>,
@@ -69,6 +72,13 @@ impl Project {
 
     pub fn to_json(&self) -> Vec<u8> {
         serde_json::to_vec(self).unwrap_or_default()
+    }
+
+    /// Returns `None` if there is no such file.
+    pub(crate) fn with_license(&self, file: &str, license: &str) -> Option<Project> {
+        let mut changed = self.clone();
+        changed.files.iter_mut().find(|it| it.name == file)?.license = Some(license.to_owned());
+        Some(changed)
     }
 
     /// Returns whether the administrators of the index consider the package unsafe (PEP 792).

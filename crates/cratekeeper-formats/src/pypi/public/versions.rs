@@ -41,7 +41,7 @@ fn version(number: &str, files: &[&File], is_quarantined: bool) -> PublicVersion
     PublicVersion {
         version: number.to_owned(),
         published_ms: listed.iter().map(|file| file.published_ms).min().flatten(),
-        license: None,
+        license: remaining().find_map(|file| file.license.clone()),
         has_install_scripts: !remaining().any(|file| file.is_wheel()),
         has_attestation: listed.iter().any(|file| file.has_attestation),
         parts: String::new(),

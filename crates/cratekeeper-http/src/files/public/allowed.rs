@@ -204,11 +204,11 @@ async fn allow_new(
     };
     if purpose == Purpose::Download && needs_content() {
         if id.format() == Format::Maven && !file.name.ends_with(".pom") {
-            Box::pin(examine_pom(mirror, id, version)).await?;
+            Box::pin(examine_pom(app, mirror, id, version)).await?;
         }
         let examined = match known {
             Some(known) => known,
-            None => mirror.examine(id, &file.name).await?,
+            None => mirror.examine(&app.mirrors.osv, id, &file.name).await?,
         };
         return Ok(AllowedFile {
             was_stored: false,
@@ -231,6 +231,7 @@ async fn allow_new(
 
 /// Reads the license of a Maven version. The client can have its POM from a cache, or from another node a moment ago.
 async fn examine_pom(
+    app: &App,
     mirror: &Arc<PublicMirror>,
     id: &PublicId,
     version: &str,
@@ -240,7 +241,7 @@ async fn examine_pom(
     if known.is_some() || mirror.upstream.is_offline() {
         return Ok(known);
     }
-    match mirror.examine(id, &name).await {
+    match mirror.examine(&app.mirrors.osv, id, &name).await {
         Err(failure) if failure.kind == FailureKind::Missing => Ok(None),
         examined => examined.map(Some),
     }
@@ -296,7 +297,7 @@ async fn check(
     if checked.is_err()
         && id.format() == Format::Maven
         && verdicts.at(versions, now_ms(mirror)).lacks_only_license(version)
-        && let Some(pom) = Box::pin(examine_pom(mirror, id, version)).await?
+        && let Some(pom) = Box::pin(examine_pom(app, mirror, id, version)).await?
     {
         verdicts.note_file(pom, now_ms(mirror));
         checked = verdicts.at(versions, now_ms(mirror)).check_file(version, file, &mirror.measures);

@@ -14,6 +14,7 @@ use cratekeeper_upstream::{Fault, Transfer};
 
 use super::listing::Listing;
 use super::stored::Lack;
+use crate::Osv;
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::growing_file::GrowingFile;
 use crate::public::PublicMirror;
@@ -29,6 +30,8 @@ pub(super) struct FileRequest {
     /// `None` before its first use.
     pub(super) known: Option<FetchedFile>,
     pub(super) lack: Lack,
+    /// The advisories for the rules, if these must see the content before the file is in use.
+    pub(super) examined_with: Option<Arc<Osv>>,
 }
 
 /// What the upstream has announced about a file.
@@ -180,6 +183,9 @@ impl PublicMirror {
             license: declared.unwrap_or_default(),
             object: None,
         };
+        if let Some(osv) = &wanted.examined_with {
+            Box::pin(self.refuse_hidden(osv, &wanted.id, &used)).await?;
+        }
         Ok((received.content, used))
     }
 

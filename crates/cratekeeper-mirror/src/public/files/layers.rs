@@ -67,7 +67,7 @@ impl PublicMirror {
         let known = self.files.known(id, name)?;
         let can_store = |it: &FetchedFile| it.object.is_none() && self.files.has_room(it.bytes);
         if known.as_ref().is_some_and(can_store) && !self.upstream.is_offline() {
-            drop(self.fetch(id, name, known, Lack::NoObject));
+            drop(self.fetch(id, name, known, Lack::NoObject, None));
         }
         Ok(())
     }

@@ -99,7 +99,7 @@ impl PublicMirror {
                 let lack = Lack::after(&error, &package, &sent, object);
                 // Replaces a corrupt object, so that the next download succeeds.
                 if lack != Lack::Unreachable {
-                    drop(mirror.fetch(&package, &sent.name, Some(sent.clone()), lack));
+                    drop(mirror.fetch(&package, &sent.name, Some(sent.clone()), lack, None));
                 }
                 Err(MirrorFailure::interrupted())
             }

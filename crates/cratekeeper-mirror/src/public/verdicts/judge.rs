@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use cratekeeper_domain::format::prerelease::is_preview;
 use cratekeeper_domain::limits::RELEASE_SPREAD_MS;
 use cratekeeper_domain::{
-    Effect, Format, MirroredFacts, PublicFacts, PublicPolicy, ReportedVersion, Verdict,
+    Effect, FetchedFile, Format, MirroredFacts, PublicFacts, PublicPolicy, ReportedVersion, Verdict,
 };
 use cratekeeper_formats::public::{Availability, ListedFile, PublicVersion, PublicVersions};
 
@@ -84,7 +84,25 @@ impl<'a> Judge<'a> {
 
     /// Returns whether the verdict on a version depends on its license, which only its files reveal.
     pub fn needs_license(&self, version: &'a str) -> bool {
-        self.policy.needs_license(&self.version_named(version).facts, self.now_ms)
+        let subject = self.version_named(version);
+        let may_be_hidden = || {
+            subject.facts.license.is_none()
+                && self.refusal(&subject).is_none()
+                && self.hiding(subject, "").is_some()
+        };
+        self.policy.needs_license(&subject.facts, self.now_ms) || may_be_hidden()
+    }
+
+    /// Returns the failure for a new file whose version is hidden, now that its content is known.
+    pub(in crate::public) fn hidden_content(&self, file: &'a FetchedFile) -> Option<MirrorFailure> {
+        let refusal = self.hiding(self.file_named(&file.version, &file.name), &file.license)?;
+        Some(MirrorFailure::by_policy(refusal.of_download()?, refusal.refused_version()))
+    }
+
+    /// Returns the refusal by a `hide` rule that an unused version gets if it has this license.
+    fn hiding(&self, mut subject: Subject<'a>, license: &'a str) -> Option<Refusal<'a>> {
+        subject.facts.license = Some(license);
+        self.refusal(&subject).filter(|it| it.is_hidden && !it.in_use)
     }
 
     /// Returns whether a version in use is denied only because none of its files names a license.

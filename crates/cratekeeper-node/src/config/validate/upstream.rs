@@ -93,7 +93,8 @@ pub(super) fn advisories(
     source.transpose()
 }
 
-/// The same for advisories about public packages, for each format that has an upstream. Without any, the source is for `npm audit`.
+/// The same for advisories about public packages, for each format that has an upstream. Without any, the source is for `npm audit`,
+/// unless the registry has only crates.
 pub(super) fn osv(config: &ConfigFile, public_url: &str) -> anyhow::Result<Vec<OsvSource>> {
     let Some(text) = &config.policy.osv else {
         return Ok(Vec::new());
@@ -103,7 +104,9 @@ pub(super) fn osv(config: &ConfigFile, public_url: &str) -> anyhow::Result<Vec<O
     let mut formats = Vec::from_iter(Format::of_file_packages());
     formats.retain(|it| it.facts().is_in_osv && mirrored.contains(it));
     if formats.is_empty() {
-        formats.push(Format::Npm);
+        let has_only_crates =
+            config.packages.formats.is_empty() && mirrored.iter().all(|it| *it == Format::Crate);
+        formats.push(if has_only_crates { Format::Crate } else { Format::Npm });
     }
     let ca_file = config.policy.ca_file.as_ref().map(AsRef::as_ref);
     let parse = |format: Format| {

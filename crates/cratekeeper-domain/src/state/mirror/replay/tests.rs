@@ -86,6 +86,7 @@ impl Past {
             unaffected: Vec::new(),
             severity: None,
             reported_s: 0,
+            aliases: Vec::new(),
         }];
         let gone = Vec::new();
         let event = PolicyEvent::AdvisoriesRead { changed, gone };
