@@ -359,6 +359,13 @@ async fn documentation(calls: &mut Calls) {
     }
     calls.call("remove_docs", &of("1.0.0"), 200, None).await;
     calls.call("remove_docs", &of("9.0.0"), 404, None).await;
+
+    for (version, bytes, status) in
+        [("1.0.0", 8_192, 200), ("1.0.0", 8_193, 413), ("9.0.0", 1, 404)]
+    {
+        let (path, failure) = (of(version) + "/failure", json!({"log": "x".repeat(bytes)}));
+        calls.call("report_docs_failure", &path, status, Some(failure)).await;
+    }
 }
 
 /// Asks for a version in the version log, first without a checkpoint.

@@ -1,5 +1,7 @@
 //! `cratekeeper docs`: documentation with links between private crates, and the worker that documents what CI has not.
 
+mod company;
+
 use std::fs::{self, File};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -37,9 +39,6 @@ async fn documentation_links_between_private_crates() {
     assert!(!early.success, "{}", early.stdout);
     assert!(!early.stderr.contains("Documenting"), "{}", early.stderr);
     publish(&cargo, &anvils).await;
-    // Links must also survive an update of Rust.
-    let fingerprint = cargo.place("target/.rustdoc_fingerprint.json");
-    fs::write(fingerprint, r#"{"rustc_vv":"older"}"#).expect("cargo has created the folder");
     let published = docs(&cluster, &cargo, &anvils, &["publish"]).await;
     assert!(published.success, "{}", published.stderr);
     published.says(&["documented anvils@1.0.0: http", "/docs/anvils/1.0.0/anvils/"]);
@@ -117,8 +116,6 @@ async fn the_worker_documents_what_ci_has_not() {
     let strong = docs(&cluster, &worker.cargo, &worker.cargo.home(), &follow).await;
     strong.says(&["Create one with only the scopes `read` and `docs`"]);
 
-    let new = admin.publish(&Package::new("too-new", "1.0.0")).await;
-    new.expect_ok("a new version");
     let broken = Package::new("broken", "1.0.0").source("compile_error!(\"it is broken\");\n");
     for package in [Package::new("anvils", "1.0.0"), Package::new("anvils", "1.1.0"), broken] {
         publish_long_ago(&admin, &package).await;
@@ -138,7 +135,7 @@ async fn the_worker_documents_what_ci_has_not() {
     let _running = worker.start("second");
     publish_long_ago(&admin, &Package::new("anvils", "1.3.0")).await;
     worker.prints("second", "documented anvils@1.3.0\n").await;
-    for (krate, version) in [("anvils", "1.0.0"), ("too-new", "1.0.0"), ("broken", "1.0.0")] {
+    for (krate, version) in [("anvils", "1.0.0"), ("broken", "1.0.0")] {
         let docs = documentation(&admin, krate, version).await;
         assert_eq!(docs, Value::Null, "{krate} {version}");
     }
@@ -239,7 +236,7 @@ impl Worker<'_> {
         kill(&id.to_string()).await;
         let status = running.wait().await.expect("it can be awaited");
         assert!(status.success(), "{status}");
-        let failed = fs::read_to_string(folder.join("failed")).unwrap_or_default();
+        let failed = fs::read_to_string(folder.join("failures")).unwrap_or_default();
         assert!(!failed.contains("slow"), "{failed}");
         // The next worker would build it again.
         let yank = "/api/v1/crates/slow/1.0.0/yank";
@@ -275,7 +272,7 @@ fn has_new_kernel() -> bool {
     release >= [Some(6), Some(12)]
 }
 
-/// Publishes a version that CI has had enough time to document.
+/// Publishes a version with an old date, which makes it a part of the backlog.
 async fn publish_long_ago(admin: &Client, package: &Package) {
     let import = json!({"published_at": "2020-01-02T03:04:05Z"});
     let metadata = json!({"name": package.name, "vers": package.version, "import": import});

@@ -1,5 +1,7 @@
 //! The documentation of private crates: real output of `cargo doc`, read in a real browser.
 
+mod addresses;
+mod concurrent;
 pub(crate) mod hostile;
 pub(crate) mod own_host;
 
@@ -23,8 +25,6 @@ async fn documentation_appears_on_all_nodes() {
     }
     let none = alice.get("/docs/big-anvils").await;
     none.expect_status(404);
-    // The crate could also be a program, for which `cratekeeper docs publish` fails.
-    assert!(none.text().contains("If it has a library"), "{}", none.text());
     let cargo = cluster.cargo("alice");
     let documented = cargo.library("big-anvils", "1.0.0", "");
     let source = documented.join("src/lib.rs");

@@ -185,7 +185,7 @@ async fn the_worker_documents_a_crate(release: &Release) {
     assert!(headers.contains("x-request-id"), "{headers}");
 }
 
-/// The worker leaves new versions to CI for 15 minutes. This one also needs a dependency from the registry.
+/// The worker also finds imported versions. This one needs a dependency from the registry.
 async fn import_old_crate(release: &Release) {
     release.publish(&Package::new("basis", "1.0.0")).await;
     let index = format!("sparse+https://{}/index/", release.terminal.host());

@@ -126,8 +126,8 @@ pub use upstreams::{
 pub use usage::{NO_TEAM, StoreTotal, Usage, UsageDay, UsageLine, WAYS_TO_FREE_SPACE};
 pub use version_log::{LogRestore, NamedVersion, ProvenEntry, VersionProofs, WantedProofs};
 pub use versions::{
-    Dependency, DependencyKind, Facts, ListedVersion, Removal, StoredDocs, Version, VersionList,
-    VersionSummary,
+    Dependency, DependencyKind, DocsFailure, Facts, ListedVersion, Removal, StoredDocs, Version,
+    VersionList, VersionSummary,
 };
 pub use webhooks::{ResendEvents, SkippedEvents, TestedWebhook, Webhook, WebhookList};
 pub use withdrawal::{

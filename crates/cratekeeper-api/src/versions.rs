@@ -122,6 +122,14 @@ pub enum DependencyKind {
     Dev,
 }
 
+/// A failed documentation build.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(example = json!({"log": "error: could not document `anvils`"}))]
+pub struct DocsFailure {
+    /// End of the build's log, as plain text of up to 8 KiB.
+    pub log: String,
+}
+
 /// Documentation that was stored.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct StoredDocs {

@@ -3,6 +3,7 @@
 mod build;
 mod cargo;
 mod package;
+mod publish;
 mod source;
 mod toolchain;
 #[cfg(target_os = "linux")]
@@ -13,6 +14,7 @@ mod worker {
         anyhow::bail!("`--follow` needs Linux, which confines the build scripts of all authors")
     }
 }
+mod workspace;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -24,17 +26,14 @@ use clap::{Args, Subcommand};
 use cratekeeper_api::{IndexConfig, Version as ApiVersion};
 use cratekeeper_domain::{CrateName, Version};
 use reqwest::{Method, StatusCode};
-use serde_json::json;
 
-use self::cargo::Cargo;
-use self::package::Package;
 use super::Global;
 use super::print::{self, line};
-use crate::client::{Api, Retry, is_rejected};
+use crate::client::{Api, Call, Retry, if_found, is_rejected};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum DocsCommand {
-    /// Build the documentation of a published version, and upload it.
+    /// Build documentation from the published sources, and upload it.
     Publish(PublishArguments),
     /// Remove the documentation of a version.
     Remove {
@@ -49,10 +48,10 @@ pub(super) enum DocsCommand {
 
 #[derive(Debug, Args)]
 pub(super) struct PublishArguments {
-    /// Published version. Default: that of the package in this folder, with its configuration of cargo and its compiled dependencies.
+    /// Published version. Default: that of the package in this folder, or of all libraries at a workspace's root.
     #[arg(value_name = "CRATE@VERSION", conflicts_with = "follow")]
     published: Option<CrateVersion>,
-    /// Keep running, and document versions that have no documentation 15 minutes after they were published. It needs a token with only the
+    /// Keep running, and document new versions that have no documentation. It needs a token with only the
     /// scopes `read` and `docs`, and keeps its files in the folder `cratekeeper-docs`.
     #[arg(long)]
     follow: bool,
@@ -63,7 +62,7 @@ pub(super) struct PublishArguments {
 }
 
 /// A version of a crate, written as `anvils@1.2.0`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct CrateVersion {
     krate: String,
     version: String,
@@ -73,6 +72,11 @@ impl CrateVersion {
     /// Returns the path of its documentation in the API.
     fn docs_path(&self) -> [&str; 4] {
         ["crates", &self.krate, &self.version, "docs"]
+    }
+
+    /// Returns `None` if the registry does not have this version, or hides it.
+    async fn look_up(&self, api: &Api) -> anyhow::Result<Option<ApiVersion>> {
+        if_found(api.get(&["crates", &self.krate, &self.version]).retry(Retry::FAULTS).json().await)
     }
 }
 
@@ -101,7 +105,7 @@ pub(super) async fn run(command: DocsCommand, global: &Global) -> anyhow::Result
         DocsCommand::Publish(arguments) if arguments.follow => {
             worker::run(!arguments.unconfined, global).await
         }
-        DocsCommand::Publish(arguments) => publish(arguments.published.as_ref(), global).await,
+        DocsCommand::Publish(arguments) => publish::run(arguments.published, global).await,
         DocsCommand::Remove { published } => {
             let answer = global.api()?.delete(&published.docs_path()).await?;
             print::answer(output, &answer, || {
@@ -112,34 +116,6 @@ pub(super) async fn run(command: DocsCommand, global: &Global) -> anyhow::Result
     }
 }
 
-async fn publish(wanted: Option<&CrateVersion>, global: &Global) -> anyhow::Result<()> {
-    let api = &global.api()?;
-    let registry = registry_url(api).await?;
-    let folder = tempfile::tempdir().context("cannot create a temporary folder")?;
-    let (cargo, manifest) = match wanted {
-        Some(wanted) => {
-            let cargo = Cargo::default().reading(&registry, api.token());
-            let cargo = cargo.trusting(api.ca_file())?;
-            (cargo, source::download(wanted, api, folder.path()).await?)
-        }
-        None => (Cargo::default(), manifest_here()?),
-    };
-    let package = Package::read(&manifest, &cargo).await?;
-    let published = package.published();
-    must_accept(&published, api).await?;
-    let archive = build::documentation(&package, &cargo).await?;
-    upload(&published, archive, api).await?;
-
-    let version: ApiVersion =
-        api.get(&["crates", &published.krate, &published.version]).json().await?;
-    let page = format!("{registry}{}", version.listed.docs.unwrap_or_default());
-    let answer = json!({ "crate": published.krate, "version": published.version, "docs": page });
-    print::answer(global.output, &answer, || {
-        line(format!("documented {published}: {page}"));
-    });
-    Ok(())
-}
-
 /// Returns the URL that people use, without a trailing slash.
 async fn registry_url(api: &Api) -> anyhow::Result<String> {
     let config = api.at_root(Method::GET, &["index", "config.json"]).bytes().await?;
@@ -148,23 +124,14 @@ async fn registry_url(api: &Api) -> anyhow::Result<String> {
     Ok(config.api.trim_end_matches('/').to_owned())
 }
 
-/// Finds the manifest that cargo would use.
-fn manifest_here() -> anyhow::Result<PathBuf> {
-    let folder = std::env::current_dir().context("cannot find the current folder")?;
-    let mut manifests = folder.ancestors().map(|folder| folder.join("Cargo.toml"));
-    manifests.find(|manifest| manifest.is_file()).context(
-        "there is no `Cargo.toml` here. Run this command in the folder of a package, or name a published version, such as `anvils@1.2.0`",
-    )
-}
-
 /// Fails if the registry would reject the documentation of this version, before it is built. The registry looks at the archive last.
 async fn must_accept(published: &CrateVersion, api: &Api) -> anyhow::Result<()> {
-    match upload(published, Bytes::new(), api).await {
+    match upload(published, Bytes::new(), api).send().await {
         Err(error) if is_rejected(&error, &[StatusCode::BAD_REQUEST]) => Ok(()),
-        answered => answered.with_context(|| format!("cannot document {published}")),
+        answered => answered.map(drop).with_context(|| format!("cannot document {published}")),
     }
 }
 
-async fn upload(published: &CrateVersion, archive: Bytes, api: &Api) -> anyhow::Result<()> {
-    api.put(&published.docs_path()).upload(archive).retry(Retry::FAULTS).send().await.map(drop)
+fn upload<'a>(published: &CrateVersion, archive: Bytes, api: &'a Api) -> Call<'a> {
+    api.put(&published.docs_path()).upload(archive).retry(Retry::FAULTS)
 }

@@ -107,6 +107,8 @@ pub enum CrateCommand {
         krate: CrateName,
         version: Version,
         docs: StoredDocs,
+        /// Reject the command if the version has other documentation.
+        keep_existing: bool,
     },
     RemoveDocs {
         krate: CrateName,

@@ -165,8 +165,8 @@ fn decide_crate(
         CrateCommand::RemoveVersion { krate, version, reason } => {
             versions::remove(krate, version, reason, caller, view)
         }
-        CrateCommand::StoreDocs { krate, version, docs } => {
-            docs::store(krate, version, docs, caller, view)
+        CrateCommand::StoreDocs { krate, version, docs, keep_existing } => {
+            docs::store(krate, version, docs, *keep_existing, caller, view)
         }
         CrateCommand::RemoveDocs { krate, version } => docs::remove(krate, version, caller, view),
     };

@@ -14,7 +14,7 @@ pub struct FeatureLevel {
 }
 
 /// Every level that this release supports, lowest first.
-pub const FEATURE_LEVELS: [FeatureLevel; 23] = [
+pub const FEATURE_LEVELS: [FeatureLevel; 24] = [
     FeatureLevel { level: 1, since: "0.1.0", allows: "what the first release knows" },
     FeatureLevel {
         level: 2,
@@ -121,6 +121,11 @@ pub const FEATURE_LEVELS: [FeatureLevel; 23] = [
         level: 23,
         since: "0.6.0",
         allows: "retention rules that mark versions before they delete them",
+    },
+    FeatureLevel {
+        level: 24,
+        since: "0.7.0",
+        allows: "uploads of documentation that never replace a concurrent one",
     },
 ];
 
@@ -270,6 +275,9 @@ impl Feature {
 
     /// Reports about crates that only OSV denies. An older leader would send no webhook for them.
     pub const OSV_REFUSALS: Feature = Feature::at(22, "this needs");
+
+    /// Documentation that is stored only if the version has none. An older leader would replace it.
+    pub const KEPT_DOCS: Feature = Feature::at(24, "this needs");
 }
 
 impl Feature {

@@ -5,7 +5,7 @@ pub mod body;
 pub mod browser;
 pub mod caller;
 pub(crate) mod client_address;
-pub(crate) mod confirmed;
+pub mod confirmed;
 pub mod contact;
 pub mod cookies;
 pub(crate) mod credential;

@@ -15,6 +15,8 @@ pub struct DocsProblemPage<'a> {
     pub registry: &'a str,
     /// Name of the crate, as in the address.
     pub krate: &'a str,
+    /// Path of the page with the log of a failed build.
+    pub log: Option<&'a str>,
 }
 
 impl DocsProblemPage<'_> {
@@ -33,6 +35,7 @@ impl DocsProblemPage<'_> {
                         section.narrow {
                             h1 { (self.status) }
                             p.lead { (sentence(self.message)) }
+                            @if let Some(log) = self.log { p { a href={ (self.registry) (log) } { "Open the build log" } } }
                             p { a href={ (self.registry) "/crates/" (self.krate) } { "Go to the page of the crate" } }
                         }
                     }
@@ -54,6 +57,7 @@ mod tests {
             message: "the documentation has no page `<b>`",
             registry: "https://crates.example.com",
             krate: "an%22vils",
+            log: None,
         };
         let html = page.render();
         for part in [

@@ -23,12 +23,15 @@ pub(crate) const PUBLIC_RECORDS: &str = "public";
 pub(crate) const REFUSAL_RECORDS: &str = "refusals";
 /// The same for what the versions of file packages need.
 pub(crate) const REQUIREMENT_RECORDS: &str = "requirements";
-/// The same for the signs of life of the workers that list images.
+/// The same for the signs of life of the workers that list images, and the lock files of crates.
 pub(crate) const SBOM_RECORDS: &str = "sbom";
 /// The same for the files whose downloads cannot be resumed.
 pub(crate) const SUSPECT_RECORDS: &str = "corrupt";
+/// The same for the logs of failed documentation builds.
+pub(crate) const DOCS_FAILURE_RECORDS: &str = "docs-failures";
 /// All directories with records.
-pub(crate) const RECORDS: [&str; 11] = [
+pub(crate) const RECORDS: [&str; 12] = [
+    DOCS_FAILURE_RECORDS,
     SUSPECT_RECORDS,
     SBOM_RECORDS,
     REQUIREMENT_RECORDS,

@@ -4,9 +4,9 @@
 use cratekeeper_domain::{Ecosystem, Format, UpstreamName};
 
 use crate::layout::{
-    DOWNLOAD_RECORDS, DOWNLOADER_RECORDS, MIRROR_RECORDS, NODE_RECORDS, PUBLIC_RECORDS,
-    REFUSAL_RECORDS, REQUIREMENT_RECORDS, SBOM_RECORDS, SUSPECT_RECORDS, SWEEP_RECORDS,
-    WEBHOOK_RECORDS,
+    DOCS_FAILURE_RECORDS, DOWNLOAD_RECORDS, DOWNLOADER_RECORDS, MIRROR_RECORDS, NODE_RECORDS,
+    PUBLIC_RECORDS, REFUSAL_RECORDS, REQUIREMENT_RECORDS, SBOM_RECORDS, SUSPECT_RECORDS,
+    SWEEP_RECORDS, WEBHOOK_RECORDS,
 };
 use crate::record_store::{Place, RecordStore};
 use crate::store::Store;
@@ -47,9 +47,14 @@ impl Store {
         self.records(REQUIREMENT_RECORDS)
     }
 
-    /// Returns the records about the workers that list the contents of images. They may be lost.
+    /// Returns the records about the workers that list the contents of images, and about the lock files of crates. They may be lost.
     pub fn sbom_records(&self) -> RecordStore {
         self.records(SBOM_RECORDS)
+    }
+
+    /// Returns the logs of failed documentation builds, at most one for each tarball. They may be lost.
+    pub fn docs_failure_records(&self) -> RecordStore {
+        self.records(DOCS_FAILURE_RECORDS)
     }
 
     /// Returns the records that say how far the receivers of webhooks are.

@@ -3,7 +3,9 @@
 mod archives;
 mod bar;
 mod dependencies;
+mod failures;
 mod isolation;
+mod obstacle;
 mod own_host;
 mod reader;
 mod sent_file;
@@ -17,6 +19,7 @@ use axum::Router;
 use axum::routing::get;
 use cratekeeper_services::app::App;
 pub use isolation::isolated;
+pub(crate) use obstacle::find_obstacle;
 pub use own_host::separated;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -24,7 +27,9 @@ use utoipa_axum::routes;
 use crate::PageState;
 
 pub fn upload_routes() -> OpenApiRouter<Arc<App>> {
-    OpenApiRouter::default().routes(routes!(upload::store, upload::remove))
+    OpenApiRouter::default()
+        .routes(routes!(upload::store, upload::remove))
+        .routes(routes!(failures::report))
 }
 
 /// Returns the routes for browsers.

@@ -3,6 +3,7 @@
 mod code;
 mod dependencies;
 mod diff;
+mod docs_status;
 mod downloads;
 mod files;
 mod overview;
@@ -40,6 +41,7 @@ pub(crate) fn routes() -> Router<Arc<PageState>> {
         .route("/crates/{name}/versions", get(versions::list).post(versions::change))
         .route("/crates/{name}/dependencies", get(dependencies::show))
         .route("/crates/{name}/{version}/dependencies", get(dependencies::show))
+        .route("/crates/{name}/{version}/docs", get(docs_status::show))
         .route("/crates/{name}/{version}/code", get(code::show))
         .route("/crates/{name}/{version}/code/{*path}", get(code::show))
         .route("/crates/{name}/{version}/files/{*path}", get(files::file))

@@ -34,8 +34,8 @@ oneof! {
             = Unyank(pb::VersionOfCrate { krate, version }),
         Crate(CrateCommand::RemoveVersion { krate, version, reason })
             = RemoveVersion(pb::RemoveVersion { krate, version, reason }),
-        Crate(CrateCommand::StoreDocs { krate, version, docs })
-            = StoreDocs(pb::StoreDocs { krate, version, docs }),
+        Crate(CrateCommand::StoreDocs { krate, version, docs, keep_existing })
+            = StoreDocs(pb::StoreDocs { krate, version, docs, keep_existing }),
         Crate(CrateCommand::RemoveDocs { krate, version })
             = RemoveDocs(pb::VersionOfCrate { krate, version }),
         PublishAll(versions) = PublishAll(pb::PublishAll { versions }),

@@ -101,7 +101,12 @@ fn of_crates(all: &mut Samples) {
             version: version("1.0.0"),
             reason: "r".to_owned(),
         },
-        CrateCommand::StoreDocs { krate: name(), version: version("1.0.0"), docs: samples::docs() },
+        CrateCommand::StoreDocs {
+            krate: name(),
+            version: version("1.0.0"),
+            docs: samples::docs(),
+            keep_existing: false,
+        },
         CrateCommand::RemoveDocs { krate: name(), version: version("1.0.0") },
     ] {
         all.add(command);
@@ -454,4 +459,10 @@ fn with_other_options(all: &mut Samples) {
     });
     let image = ImageName::parse("base").expect("an image name");
     all.add(ImageChange::PushManifest { manifest: bare, tags: Vec::new() }.of(image));
+    all.add(CrateCommand::StoreDocs {
+        krate: krate("Foo-Bar"),
+        version: version("1.0.0"),
+        docs: samples::docs(),
+        keep_existing: true,
+    });
 }

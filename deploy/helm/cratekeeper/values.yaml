@@ -391,8 +391,8 @@ docsWorker:
   unconfined: false
   # -- Maximum size of sources and compiled dependencies. A build can use 8 GiB.
   volumeSize: 20Gi
-  # -- Destinations that the worker may access in addition to DNS and the nodes, as NetworkPolicy egress rules. It needs `publicUrl` and crates.io, or
-  # your mirror of it. Empty: all, except metadata services of clouds.
+  # -- Destinations that the worker may access in addition to DNS and the nodes, as NetworkPolicy egress rules. It needs `publicUrl`, and crates.io unless
+  # the registry mirrors it. Empty: all, except metadata services of clouds.
   egress: []
   # -- Resource requests and limits of the worker.
   resources:

@@ -120,7 +120,7 @@ const MIRRORED_CHECKSUM: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{ver
 const MIRRORED_TARBALL: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{version}/tarball";
 
 #[rustfmt::skip]
-pub(super) static ROWS: [Row; 159] = [
+pub(super) static ROWS: [Row; 160] = [
     row("GET", "/", "/", Nothing, No, &[200]),
     row("GET", "/api/openapi.json", "/api/openapi.json", Nothing, No, &[200]),
     row("GET", "/me", "/me", NothingOrToken, No, &[200]),
@@ -189,6 +189,7 @@ pub(super) static ROWS: [Row; 159] = [
     row("PUT", "/api/v1/crates/{name}/{version}/unyank", "/api/v1/crates/alices/1.0.0/unyank", Owning("yank"), No, &[200]),
     // A closed registry cannot show documentation.
     row("PUT", DOCS, ALICES_DOCS, Owning("publish-update"), Json("no archive"), &[400, 409]),
+    row("PUT", "/api/v1/crates/{name}/{version}/docs/failure", "/api/v1/crates/alices/1.0.0/docs/failure", Owning("publish-update"), Json(r#"{"log":"error"}"#), &[200]),
     row("DELETE", DOCS, ALICES_DOCS, Owning("publish-update"), No, &[200]),
     row("PUT", OWNERS, ALICES_OWNERS, Owning("change-owners"), Json(r#"{"users":["alice"]}"#), &[200]),
     row("DELETE", OWNERS, ALICES_OWNERS, Owning("change-owners"), Json(r#"{"users":["unknown"]}"#), &[400]),

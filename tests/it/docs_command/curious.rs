@@ -52,7 +52,7 @@ fn main() {
         "sources of others were changed",
     );
     denied(
-        fs::write(home.join("cratekeeper-docs/failed"), ""),
+        fs::write(home.join("cratekeeper-docs/failures"), ""),
         "the list of the worker was changed",
     );
     if IS_NEW_KERNEL {

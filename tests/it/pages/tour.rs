@@ -53,6 +53,7 @@ const PUBLIC: &[(&str, &str)] = &[
     ("changes-file", "/crates/anvils/diff/2.9.8...3.0.0/src/lib.rs"),
     ("changes-removed", "/crates/anvils/diff/1.0.1...3.0.0"),
     ("dependencies", "/crates/anvils/3.0.0/dependencies"),
+    ("documentation-none", "/crates/retired/1.0.0/docs"),
     ("dependencies-none", "/crates/retired/1.0.0/dependencies"),
     ("dependents", "/crates/anvils/reverse_dependencies"),
     ("dependents-none", "/crates/forge/reverse_dependencies"),

@@ -10,7 +10,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 
 use super::cargo::Cargo;
-use super::package::{Package, ResolvedDependencies};
+use super::package::Package;
 use super::toolchain::Toolchain;
 use crate::print::note;
 
@@ -18,16 +18,20 @@ use crate::print::note;
 pub(super) async fn print(manifest: &Path) -> anyhow::Result<()> {
     let cargo = Cargo::default();
     let package = Package::read(manifest, &cargo).await?;
-    let archive = documentation(&package, &cargo).await?;
+    let compiled = tempfile::tempdir().context("cannot create a temporary folder")?;
+    let archive = documentation(&package, &cargo, compiled.path()).await?;
     std::io::stdout().write_all(&archive)?;
     Ok(())
 }
 
-/// Returns an archive for the registry.
-pub(super) async fn documentation(package: &Package, cargo: &Cargo) -> anyhow::Result<Bytes> {
+/// Returns an archive for the registry. cargo keeps the dependencies in `compiled`.
+pub(super) async fn documentation(
+    package: &Package,
+    cargo: &Cargo,
+    compiled: &Path,
+) -> anyhow::Result<Bytes> {
     let toolchain = Toolchain::find().await?;
-    let ResolvedDependencies { dependencies, compiled } =
-        package.resolve(&toolchain, cargo).await?;
+    let dependencies = package.resolve(&toolchain, cargo).await?;
     let folder = tempfile::tempdir().context("cannot create a temporary folder")?;
     let target = folder.path().join("target");
     // rustdoc links to a library if its folder exists. The registry then finds the right page.
@@ -36,17 +40,13 @@ pub(super) async fn documentation(package: &Package, cargo: &Cargo) -> anyhow::R
             fs::create_dir_all(docs.join(library))?;
         }
     }
-    // After an update of Rust, this file would make cargo delete those folders.
-    for docs in docs_folders(&compiled, &toolchain) {
-        let _ = fs::remove_file(docs.with_file_name(".rustdoc_fingerprint.json"));
-    }
 
     let mut arguments = package.features();
     arguments.push(format!("--target-dir={}", target.display()));
     arguments.extend(target_argument(package, &toolchain));
     arguments.push("--".to_owned());
     arguments.extend(package.rustdoc_arguments(&toolchain));
-    cargo.rustdoc(&package.manifest, &arguments, &compiled).await?;
+    cargo.rustdoc(&package.manifest, &arguments, compiled).await?;
 
     let docs =
         find_docs(&target, &package.library).context("cargo has written no documentation")?;

@@ -1,68 +1,26 @@
 //! Runs cargo. Commands that run code of crates get no token of a registry.
 
-use std::fs;
-use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Stdio;
 
 use anyhow::{Context, bail};
-use tempfile::NamedTempFile;
 use tokio::process::Command;
 
+use crate::cargo_connection::CargoAccess;
+use crate::client::Api;
 use crate::passwords::OTHER_TOKENS;
 
 /// How to run cargo.
 #[derive(Default)]
 pub(super) struct Cargo {
-    /// Variables with which cargo can read the registry. Only for commands that run no code of crates.
-    access: Vec<(String, String)>,
-    /// CA certificates of the system and of the registry. cargo accepts only one file.
-    authorities: Option<NamedTempFile>,
+    /// `None` if cargo has nothing to download.
+    access: Option<CargoAccess>,
 }
 
 impl Cargo {
-    /// Lets cargo read a registry with this token. The environment can already contain another one.
-    pub(super) fn reading(mut self, registry: &str, token: Option<&str>) -> Cargo {
-        let index = format!("sparse+{registry}/index/");
-        let is_known = std::env::vars_os().any(|(name, value)| {
-            let name = name.to_string_lossy();
-            name.starts_with("CARGO_REGISTRIES_") && name.ends_with("_INDEX") && *value == *index
-        });
-        if let Some(token) = token.filter(|_| !is_known) {
-            let variables = [
-                ("INDEX", index.as_str()),
-                ("TOKEN", token),
-                ("CREDENTIAL_PROVIDER", "cargo:token"),
-            ];
-            let variables = variables.map(|(name, value)| {
-                (format!("CARGO_REGISTRIES_CRATEKEEPER_{name}"), value.to_owned())
-            });
-            self.access.extend(variables);
-        }
-        self
-    }
-
-    /// Lets cargo accept certificates of these authorities, too, unless it is configured otherwise.
-    pub(super) fn trusting(mut self, ca_file: Option<&Path>) -> anyhow::Result<Cargo> {
-        const VARIABLE: &str = "CARGO_HTTP_CAINFO";
-        let Some(ca_file) = ca_file else {
-            return Ok(self);
-        };
-        if std::env::var_os(VARIABLE).is_none() {
-            let mut all = NamedTempFile::new().context("cannot create a temporary file")?;
-            let system = openssl_probe::probe().cert_file;
-            for file in system.iter().map(PathBuf::as_path).chain([ca_file]) {
-                let certificates = fs::read(file);
-                let certificates =
-                    certificates.with_context(|| format!("cannot read {}", file.display()))?;
-                all.write_all(&certificates)?;
-                all.write_all(b"\n")?;
-            }
-            let path = all.path().display().to_string();
-            self.access.push((VARIABLE.to_owned(), path));
-            self.authorities = Some(all);
-        }
-        Ok(self)
+    /// Lets cargo read the registry with this public URL, and its mirrors.
+    pub(super) async fn connect(api: &Api, registry: &str) -> anyhow::Result<Cargo> {
+        Ok(Cargo { access: Some(CargoAccess::fetch(api, registry).await?) })
     }
 
     /// Returns the output of `cargo metadata`. Without `--no-deps`, this also downloads the dependencies.
@@ -89,8 +47,13 @@ impl Cargo {
         arguments: &[String],
         compiled: &Path,
     ) -> anyhow::Result<()> {
-        let mut command = command(&["rustdoc", "--lib"], manifest);
+        let mut command = Command::new("cargo");
+        if let Some(access) = &self.access {
+            access.configure(command.as_std_mut());
+        }
         command
+            .args(["rustdoc", "--lib", "--offline", "--manifest-path"])
+            .arg(manifest)
             .args(arguments)
             // Many build scripts then do without native libraries.
             .env("DOCS_RS", "1")
@@ -106,8 +69,11 @@ impl Cargo {
 
     /// Returns a command that runs no code of crates.
     pub(super) fn reader(&self, arguments: &[&str], manifest: &Path) -> Command {
-        let mut command = command(arguments, manifest);
-        command.envs(self.access.iter().map(|(name, value)| (name, value)));
+        let mut command = Command::new("cargo");
+        if let Some(access) = &self.access {
+            access.authorize(command.as_std_mut());
+        }
+        command.args(arguments).arg("--manifest-path").arg(manifest);
         command
     }
 }
@@ -121,13 +87,6 @@ async fn run(mut command: Command) -> anyhow::Result<Vec<u8>> {
         bail!("cargo has failed, see above");
     }
     Ok(output.stdout)
-}
-
-fn command(arguments: &[&str], manifest: &Path) -> Command {
-    let mut command = Command::new("cargo");
-    command.args(arguments);
-    command.arg("--manifest-path").arg(manifest);
-    command
 }
 
 /// Returns whether a variable can contain a token of a registry, or its path.

@@ -8,7 +8,6 @@ use cratekeeper_domain::CrateName;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::CrateVersion;
 use super::cargo::Cargo;
 use super::toolchain::Toolchain;
 
@@ -17,21 +16,21 @@ const PROGRAMS: [&str; 5] = ["bin", "example", "test", "bench", "custom-build"];
 
 /// The output of `cargo metadata`.
 #[derive(Deserialize)]
-struct Metadata {
-    packages: Vec<ListedPackage>,
+pub(super) struct Metadata {
+    pub(super) packages: Vec<ListedPackage>,
     resolve: Option<Resolve>,
-    target_directory: PathBuf,
-    /// Missing before cargo 1.91.
-    build_directory: Option<PathBuf>,
+    pub(super) workspace_root: PathBuf,
 }
 
 #[derive(Deserialize)]
-struct ListedPackage {
+pub(super) struct ListedPackage {
     id: String,
-    name: String,
-    version: String,
+    pub(super) name: String,
+    pub(super) version: String,
     source: Option<String>,
-    manifest_path: PathBuf,
+    pub(super) manifest_path: PathBuf,
+    /// Registries to which it may be published. `None` means any.
+    pub(super) publish: Option<Vec<String>>,
     targets: Vec<Target>,
     /// `[package.metadata]`
     metadata: Option<Value>,
@@ -57,8 +56,6 @@ struct Node {
 /// A package with a library.
 pub(super) struct Package {
     id: String,
-    name: String,
-    version: String,
     pub(super) manifest: PathBuf,
     /// Name of the library in Rust, and of its folder in the documentation.
     pub(super) library: String,
@@ -75,13 +72,6 @@ struct Settings {
     default_target: Option<String>,
     targets: Vec<String>,
     rustdoc_args: Vec<String>,
-}
-
-/// Everything that a build may link to, and where cargo keeps what it has compiled.
-pub(super) struct ResolvedDependencies {
-    /// By the name of the library.
-    pub(super) dependencies: BTreeMap<String, Dependency>,
-    pub(super) compiled: PathBuf,
 }
 
 /// The package of a library, for the links in the documentation.
@@ -105,30 +95,14 @@ impl Package {
         let metadata: Metadata = parse(metadata)?;
         let mut packages = metadata.packages.into_iter();
         let package = packages.find(|package| package.manifest_path == *manifest);
-        let package = package.with_context(|| {
-            format!(
-                "{} is a workspace without a package. Run this command in the folder of a package",
-                manifest.display()
-            )
-        })?;
+        let package = package.context("the tarball contains no package")?;
         let library = package.library();
         let library = library.with_context(|| {
             format!("`{}` has no library, so it has no documentation", package.name)
         })?;
         let settings = Settings::read(package.metadata.as_ref())
             .context("invalid `[package.metadata.docs.rs]` in `Cargo.toml`")?;
-        Ok(Package {
-            library,
-            settings,
-            id: package.id,
-            name: package.name,
-            version: package.version,
-            manifest: package.manifest_path,
-        })
-    }
-
-    pub(super) fn published(&self) -> CrateVersion {
-        CrateVersion { krate: self.name.clone(), version: self.version.clone() }
+        Ok(Package { library, settings, id: package.id, manifest: package.manifest_path })
     }
 
     /// Returns the features for commands of cargo.
@@ -164,25 +138,21 @@ impl Package {
         unstable.into_iter().chain(own).collect()
     }
 
-    /// Downloads the dependencies for all installed targets.
+    /// Downloads the dependencies for all installed targets. Returns them by the names of their libraries.
     pub(super) async fn resolve(
         &self,
         toolchain: &Toolchain,
         cargo: &Cargo,
-    ) -> anyhow::Result<ResolvedDependencies> {
+    ) -> anyhow::Result<BTreeMap<String, Dependency>> {
         let mut arguments = self.features();
         let targets = toolchain.targets.iter();
         arguments.extend(targets.map(|target| format!("--filter-platform={target}")));
         let metadata = cargo.metadata(&self.manifest, &arguments).await?;
-        let metadata: Metadata = parse(&metadata)?;
-        Ok(ResolvedDependencies {
-            dependencies: metadata.dependencies(self),
-            compiled: metadata.build_directory.unwrap_or(metadata.target_directory),
-        })
+        Ok(parse(&metadata)?.dependencies(self))
     }
 }
 
-fn parse(metadata: &[u8]) -> anyhow::Result<Metadata> {
+pub(super) fn parse(metadata: &[u8]) -> anyhow::Result<Metadata> {
     serde_json::from_slice(metadata).context("cannot read the output of `cargo metadata`")
 }
 
@@ -210,7 +180,7 @@ impl Metadata {
 }
 
 impl ListedPackage {
-    fn library(&self) -> Option<String> {
+    pub(super) fn library(&self) -> Option<String> {
         let is_program = |kind: &String| PROGRAMS.contains(&&**kind);
         let mut targets = self.targets.iter();
         let library = targets.find(|target| !target.kind.iter().any(is_program))?;
@@ -266,7 +236,7 @@ mod tests {
     fn links_lead_to_the_nearest_version_of_a_library() {
         let crates_io = "registry+https://github.com/rust-lang/crates.io-index";
         let metadata = json!({
-            "target_directory": "/target",
+            "workspace_root": "/",
             "packages": [
                 listed("anvils@1.0.0", "anvils", None),
                 listed("forge-metal@2.0.0", "forge-metal", Some(OWN)),
@@ -282,8 +252,6 @@ mod tests {
         let metadata = parse(metadata.to_string().as_bytes()).expect("metadata");
         let package = Package {
             id: "anvils@1.0.0".to_owned(),
-            name: "anvils".to_owned(),
-            version: "1.0.0".to_owned(),
             manifest: PathBuf::new(),
             library: "anvils".to_owned(),
             settings: Settings::default(),

@@ -46,6 +46,7 @@ pub(crate) async fn run(
 ) -> anyhow::Result<Vec<u8>> {
     // Not pipes, which a process in the background could keep open.
     let (mut output, mut log) = (new_file(folder, "output")?, new_file(folder, "log")?);
+    command.env("CARGO_TERM_COLOR", "never");
     command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(log.try_clone()?);
     let program = command.as_std().get_program().display().to_string();
     let child = match confinement {
@@ -121,7 +122,11 @@ fn end_of(log: &mut File) -> anyhow::Result<String> {
     log.seek(SeekFrom::End(-length.min(SHOWN_BYTES)))?;
     let mut text = Vec::new();
     log.read_to_end(&mut text)?;
-    Ok(String::from_utf8_lossy(&text).trim().to_owned())
+
+    // A word that is cut could be the rest of a secret, which no one would recognize.
+    let first_gap = text.iter().position(u8::is_ascii_whitespace);
+    let start = first_gap.filter(|_| length > SHOWN_BYTES).unwrap_or(0);
+    Ok(String::from_utf8_lossy(&text[start..]).trim().to_owned())
 }
 
 /// Ends all descendants of this process when it is dropped, also those that were started in the background.

@@ -81,6 +81,9 @@ impl Command {
             Command::Sbom(_) | Command::Audit(_) => self.check_with_formats(Feature::SBOMS, level),
             Command::Public(command) => command.check_level(level),
             Command::PublishAll(_) => Feature::JOINT_PUBLISHES.check(level),
+            Command::Crate(CrateCommand::StoreDocs { keep_existing: true, .. }) => {
+                Feature::KEPT_DOCS.check(level)
+            }
             Command::Crate(CrateCommand::StoreDocs { .. } | CrateCommand::RemoveDocs { .. }) => {
                 Feature::DOCS.check(level)
             }

@@ -14,6 +14,7 @@ pub(super) fn store(
     name: &CrateName,
     version: &Version,
     docs: &StoredDocs,
+    keep_existing: bool,
     caller: &Caller<'_>,
     view: &View,
 ) -> Decision<CrateEvent> {
@@ -30,6 +31,9 @@ pub(super) fn store(
     let existing = published_version(krate, version)?;
     if existing.docs.as_ref().is_some_and(|it| it.has_same_content(docs)) {
         return Ok(Vec::new());
+    }
+    if keep_existing && existing.docs.is_some() {
+        return Err(StoredDocs::conflict());
     }
     must_be_new(docs.pages.object, caller.now_ms)?;
     Ok(vec![CrateEvent::DocsStored { version: existing.version.clone(), docs: docs.clone() }])
@@ -58,8 +62,8 @@ mod tests {
 
     use crate::test_registry::{Registry, krate, login, publish, version};
     use crate::{
-        AccountEvent, Actor, Checksum, CrateCommand, OwnershipEvent, Role, Scope, StoredArchive,
-        StoredDocs,
+        AccountEvent, Actor, Checksum, Command, CrateCommand, OwnershipEvent, Role, Scope,
+        StoredArchive, StoredDocs,
     };
 
     fn registry() -> Registry {
@@ -84,12 +88,17 @@ mod tests {
     }
 
     fn store(text: &str, content: &str) -> CrateCommand {
+        upload(text, content, false)
+    }
+
+    fn upload(text: &str, content: &str, keep_existing: bool) -> CrateCommand {
         let archive =
             StoredArchive { checksum: Checksum::of(content.as_bytes()), bytes: 1, object: None };
         CrateCommand::StoreDocs {
             krate: krate("foo"),
             version: version(text),
             docs: StoredDocs { library: "foo".to_owned(), pages: archive, static_files: None },
+            keep_existing,
         }
     }
 
@@ -124,6 +133,17 @@ mod tests {
         registry.happened(demoted, Actor::default());
         let refused = registry.ask("root", store("1.0.0", "b"));
         assert!(refused.starts_with("Forbidden"), "{refused}");
+    }
+
+    #[test]
+    fn an_upload_can_keep_existing_documentation() {
+        let mut registry = registry();
+        let add = || upload("1.0.0", "a", true);
+        assert_snapshot!(registry.ask("worker", add()), @"crate:foo DocsStored 1.0.0+linux");
+        assert_snapshot!(registry.ask("worker", add()), @"nothing to do");
+        assert_snapshot!(registry.ask("alice", store("1.0.0", "b")), @"crate:foo DocsStored 1.0.0+linux");
+        assert_snapshot!(registry.ask("worker", add()), @"Conflict: this version already has documentation; to replace it, omit `keep_existing`");
+        assert!(Command::from(add()).check_level(23).is_err());
     }
 
     #[test]

@@ -80,6 +80,7 @@ mod tests {
             krate: krate("foo"),
             version: version("1.0.0"),
             docs: StoredDocs { library: "foo".to_owned(), pages, static_files: None },
+            keep_existing: false,
         };
         with_object(command.into(), content, object)
     }

@@ -2,6 +2,7 @@
 
 use crate::checksum::Checksum;
 use crate::name::ObjectId;
+use crate::rejection::Rejection;
 
 /// The output of `cargo doc` in two archives.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,6 +16,13 @@ pub struct StoredDocs {
 }
 
 impl StoredDocs {
+    /// Rejects an upload that must keep the existing documentation.
+    pub fn conflict() -> Rejection {
+        Rejection::conflict(
+            "this version already has documentation; to replace it, omit `keep_existing`",
+        )
+    }
+
     /// Returns whether both have the same files, wherever these are stored.
     pub(crate) fn has_same_content(&self, other: &StoredDocs) -> bool {
         self.library == other.library

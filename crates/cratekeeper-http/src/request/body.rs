@@ -123,7 +123,7 @@ pub async fn read_small(
     IncomingBody::new(headers, body, idle).read_small().await
 }
 
-pub(crate) fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ApiError> {
+pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ApiError> {
     serde_json::from_slice(bytes)
         .map_err(|error| ApiError::invalid(format!("invalid JSON in the request body: {error}")))
 }

@@ -198,6 +198,7 @@ impl PackageHead {
             Format::Image => "Newest tag: ",
             _ => "Current version: ",
         };
+        let lacks_docs = self.documentation.is_none() || self.documented.is_some();
         html! {
             p.glance {
                 span {
@@ -205,6 +206,9 @@ impl PackageHead {
                     @if let Some(login) = &shown.published_by { " by " (publisher(login, shown.job.as_ref())) }
                 }
                 @if !self.owners.is_empty() { " " span { "Owned by " (first_owners(&self.owners, OWNERS_NAMED_MAX)) } }
+                @if lacks_docs && self.id.format() == Format::Crate && self.is_available() {
+                    " " span { a href={ (self.address(PackageTab::Overview, Some(&shown.version))) "/docs" } { "No documentation" } }
+                }
                 @if let Some(verdict) = self.verdict {
                     " " a href=(self.address_of(PackageTab::Vulnerabilities)) { (verdict_badge(&self.id, &shown.version, verdict)) }
                 }

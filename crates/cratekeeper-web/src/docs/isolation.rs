@@ -23,6 +23,10 @@ const OWN_HOST: [(HeaderName, &str); 3] = [
     (REFERRER_POLICY, "same-origin"),
 ];
 
+/// Extension of an error response: the path of the page with the log of a failed build.
+#[derive(Clone)]
+pub(super) struct LogPath(pub(super) String);
+
 /// Adds the policy to every response below `/docs/`, also to errors, which browsers get as pages.
 pub async fn isolated(
     app: &App,
@@ -41,6 +45,7 @@ pub async fn isolated(
     let mut response = answer(request).await;
     if is_browser && let Some(error) = unexplained(&mut response) {
         let allowed = response.headers_mut().remove(ALLOW);
+        let log = response.extensions_mut().remove::<LogPath>();
         let id = hex::encode(id.unwrap_or_default().0);
         response = error.into_page(&id, |status, message| {
             let status = status.to_string();
@@ -49,6 +54,7 @@ pub async fn isolated(
                 message,
                 registry: &app.settings.public_url,
                 krate: &krate,
+                log: log.as_ref().map(|LogPath(path)| path.as_str()),
             };
             page.render()
         });

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Extension, Path, Request, State};
 use cratekeeper_api::{Acknowledgment, StoredDocs as Stored};
+use cratekeeper_cluster::DryRunEvents;
 use cratekeeper_domain::limits::DOCS_BYTES_MAX;
 use cratekeeper_domain::{
-    Checksum, CrateCommand, CrateName, Rejection, StoredArchive, StoredDocs, Version,
+    Checksum, CrateCommand, CrateName, Feature, Rejection, StoredArchive, StoredDocs, Version,
 };
 use cratekeeper_formats::docs::pack;
 use cratekeeper_http::cargo::documentation::{must_be_shown, page};
@@ -15,6 +16,7 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::DOCS_PACKED_MAX;
 use cratekeeper_http::request::body::IncomingBody;
 use cratekeeper_http::request::caller::Caller;
+use cratekeeper_http::request::query::parameter;
 use cratekeeper_http::schema::VersionPath;
 use cratekeeper_http::uploads::quotas::admit_docs;
 use cratekeeper_http::uploads::{
@@ -26,6 +28,22 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 
 static PACKING: Semaphore = Semaphore::const_new(DOCS_PACKED_MAX);
 
+#[derive(utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+struct StoreQuery {
+    /// Fail instead of replacing documentation. Below feature level 24, a concurrent upload can still be replaced.
+    #[param(required = false)]
+    keep_existing: bool,
+}
+
+impl StoreQuery {
+    fn parse(query: Option<&str>) -> Result<StoreQuery, ApiError> {
+        let value = parameter(query, "keep_existing").map_or(Ok(false), |text| text.parse());
+        let invalid = "invalid `keep_existing` parameter: expected `true` or `false`";
+        Ok(StoreQuery { keep_existing: value.map_err(|_| ApiError::invalid(invalid))? })
+    }
+}
+
 /// Store the documentation of a version.
 ///
 /// Replaces what the version had before. The body is a gzip-compressed tar archive of `target/doc`, the output of `cargo doc --no-deps`. It can have up
@@ -35,14 +53,14 @@ static PACKING: Semaphore = Semaphore::const_new(DOCS_PACKED_MAX);
 /// `package`, `version` and `registry`, as `cargo metadata` names its source. The registry can be null for crates of this one.
 #[utoipa::path(
     put, path = "/api/v1/crates/{name}/{version}/docs", operation_id = "store_docs", tag = "crates",
-    params(VersionPath),
+    params(VersionPath, StoreQuery),
     request_body(content_type = "application/gzip", description = "The archive. Its content type does not matter."),
     responses(
         (status = 200, description = "Every ready node shows the documentation.", body = Stored),
         (status = 400, description = "The archive is invalid, or does not document this crate. `detail` gives the reason."),
         (status = 403, description = "The token's scopes or crate patterns do not allow this, the account does not own the crate, or the quota of its team is used up."),
         (status = 404, description = "There is no such crate or version."),
-        (status = 409, description = "This registry cannot show documentation of this crate."),
+        (status = 409, description = "This registry cannot show documentation of this crate, or `keep_existing` is set and the version has some."),
         (status = 413, description = "The documentation is too large."),
     ),
     security(("token" = [])),
@@ -57,6 +75,7 @@ pub(crate) async fn store(
 ) -> Result<Json<Stored>, ApiError> {
     let krate = CrateName::parse(&name)?;
     let parsed = Version::parse(&version)?;
+    let query = StoreQuery::parse(request.uri().query())?;
     admit(&caller, &krate, &parsed).await?;
     must_be_shown(&app, &krate)?;
     admit_docs(&app, &caller, &krate, &parsed).await?;
@@ -65,8 +84,20 @@ pub(crate) async fn store(
     let incoming = IncomingBody::new(&parts.headers, body, app.settings.body_idle_timeout);
     let (file, space) = receive(&app, &caller, &space, incoming).await?;
     let packed = packed(file, krate.clone(), space).await?;
+
+    // Until every leader can check this, only this node does.
+    let leader_checks = app.cluster.feature_level()? >= Feature::KEPT_DOCS.level;
+    if query.keep_existing
+        && !leader_checks
+        && app.cluster.docs(&krate.canonical(), &parsed)?.is_some()
+    {
+        return Err(StoredDocs::conflict().into());
+    }
+
+    let keep_existing = query.keep_existing && leader_checks;
     let docs = page(&krate, &version, &packed.docs.library);
-    let command = CrateCommand::StoreDocs { krate, version: parsed, docs: packed.docs };
+    let command =
+        CrateCommand::StoreDocs { krate, version: parsed, docs: packed.docs, keep_existing };
     let publication = Publication {
         command: command.into(),
         deletable: vec![packed.pages],
@@ -102,15 +133,19 @@ pub(crate) async fn remove(
 }
 
 /// Fails if the leader would reject the documentation, so that no client sends a large file without effect.
-async fn admit(caller: &Caller, krate: &CrateName, version: &Version) -> Result<(), ApiError> {
+pub(super) async fn admit(
+    caller: &Caller,
+    krate: &CrateName,
+    version: &Version,
+) -> Result<DryRunEvents, ApiError> {
     let nothing = StoredArchive { checksum: Checksum::of(b""), bytes: 0, object: None };
     let command = CrateCommand::StoreDocs {
         krate: krate.clone(),
         version: version.clone(),
         docs: StoredDocs { library: String::new(), pages: nothing, static_files: None },
+        keep_existing: false,
     };
-    caller.dry_run(command).await?;
-    Ok(())
+    caller.dry_run(command).await
 }
 
 async fn receive(

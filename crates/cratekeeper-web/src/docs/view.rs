@@ -1,19 +1,22 @@
-//! `/docs/{name}/{version}/{path}`, as on docs.rs. Shorter addresses lead there, and those with the version `latest` or a requirement such as `1.2`.
+//! `/docs/{name}/{version}/{path}`, as on docs.rs. Shorter addresses lead there, and those with a requirement such as `1.2`. `latest` stays in the address.
 
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use axum::response::Response;
-use cratekeeper_cluster::{CrateSummary, VersionSummary};
+use axum::response::{IntoResponse, Response};
 use cratekeeper_domain::{Requirement, StoredArchive, StoredDocs, Version};
 use cratekeeper_formats::docs::{DocsArchive, STATIC_FILES};
-use cratekeeper_http::cargo::documentation::{newest_documented, page};
+use cratekeeper_http::cargo::documentation::newest_documented;
 use cratekeeper_http::error::{ApiError, found};
+use cratekeeper_http::request::lookup::crates::no_version;
+use cratekeeper_pages::DocsObstacle;
 use http::{HeaderMap, Uri};
 use url::form_urlencoded::byte_serialize;
 
 use super::bar::{bar, in_library};
 use super::dependencies::page_of;
+use super::isolation::LogPath;
+use super::obstacle::find_obstacle;
 use super::reader::DocsReader;
 use super::sent_file::WantedFile;
 use crate::PageState;
@@ -25,41 +28,44 @@ const ANY: &str = "*";
 
 pub(super) async fn newest(
     reader: DocsReader,
+    pages: State<Arc<PageState>>,
     Path(name): Path<String>,
+    uri: Uri,
 ) -> Result<Response, ApiError> {
-    version(reader, Path((name, LATEST.to_owned()))).await
+    version(reader, pages, Path((name, LATEST.to_owned())), uri).await
 }
 
 pub(super) async fn version(
     reader: DocsReader,
-    Path((name, version)): Path<(String, String)>,
+    State(pages): State<Arc<PageState>>,
+    Path((name, asked)): Path<(String, String)>,
+    uri: Uri,
 ) -> Result<Response, ApiError> {
-    let Some(wanted) = requirement(&version) else {
-        let docs = reader.docs(&name, &version)?;
-        return found(&format!("/docs/{name}/{version}/{}/", docs.library));
+    let Some((version, docs)) = find_docs(&reader, &name, &asked).await? else {
+        return explain_absence(&reader, &pages, &name, &asked).await;
     };
-    let krate = reader.krate(&name).await?;
-    reader.may_show(&krate.name)?;
-    let newest = newest_of(&krate, &wanted)?;
-    let library = newest.docs.as_ref().map_or("", |docs| &docs.library);
-    found(&page(&krate.name, &newest.version.to_string(), library))
+    let shown = if asked == LATEST { LATEST } else { &version };
+    lead_to(&format!("/docs/{name}/{shown}/{}/", docs.library), &uri)
 }
 
 pub(super) async fn file(
     reader: DocsReader,
     State(pages): State<Arc<PageState>>,
-    Path((name, version, path)): Path<(String, String, String)>,
+    Path((name, asked, path)): Path<(String, String, String)>,
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    if let Some(wanted) = requirement(&version) {
-        let krate = reader.krate(&name).await?;
-        let newest = newest_of(&krate, &wanted)?;
-        let (name, version, path) = (&krate.name, &newest.version, encoded_path(&uri));
-        return lead_to(&format!("/docs/{name}/{version}/{path}"), &uri);
-    }
     let missing = || ApiError::missing(format!("the documentation has no page `{path}`"));
-    let docs = reader.docs(&name, &version)?;
+    let is_page = path.ends_with(".html") || !path.contains('.');
+    let (version, docs) = match find_docs(&reader, &name, &asked).await? {
+        Some(documented) => documented,
+        None if is_page => return explain_absence(&reader, &pages, &name, &asked).await,
+        None => return Err(missing()),
+    };
+    if asked != version && asked != LATEST {
+        return lead_to(&format!("/docs/{name}/{version}/{}", encoded_path(&uri)), &uri);
+    }
+
     let library = docs.library.clone();
     let registry = &reader.app.settings.public_url;
     let file = WantedFile {
@@ -81,12 +87,12 @@ pub(super) async fn file(
     if let Some(packed) = archive.file(&path) {
         return file.send(packed).await;
     }
-    if let Some(elsewhere) = elsewhere(&reader, &archive, &path, &uri).await? {
+    if let Some(elsewhere) = elsewhere(&reader, &archive, &library, &path, &uri).await? {
         return lead_to(&elsewhere, &uri);
     }
     let item = item_at(&path, &library).ok_or_else(missing)?;
     let item: String = byte_serialize(item.as_bytes()).collect();
-    found(&format!("/docs/{name}/{version}/{library}/index.html?search={item}"))
+    found(&format!("/docs/{name}/{asked}/{library}/index.html?search={item}"))
 }
 
 /// Returns the requirement in an address such as `/docs/anvils/1.2`. `None` if it names a single version.
@@ -96,21 +102,49 @@ fn requirement(version: &str) -> Option<Requirement> {
     Requirement::parse(text).ok().filter(|_| !is_single)
 }
 
-fn newest_of<'a>(
-    krate: &'a CrateSummary,
-    wanted: &Requirement,
-) -> Result<&'a VersionSummary, ApiError> {
-    let newest = newest_documented(krate, |version| wanted.matches(version));
-    newest.ok_or_else(|| {
-        let name = &krate.name;
-        let which = match wanted.to_string().as_str() {
-            ANY => String::new(),
-            wanted => format!(" of a version `{wanted}`"),
+/// Returns the documented version that an address stands for, and its documentation.
+async fn find_docs(
+    reader: &DocsReader,
+    name: &str,
+    asked: &str,
+) -> Result<Option<(String, StoredDocs)>, ApiError> {
+    let Some(wanted) = requirement(asked) else {
+        return match reader.docs(name, asked) {
+            Err(error) if error.is_missing() => Ok(None),
+            docs => Ok(Some((asked.to_owned(), docs?))),
         };
-        ApiError::missing(format!(
-            "the crate `{name}` has no documentation{which} here yet. If it has a library, its owners can add some with `cratekeeper docs publish`. For a program, open its page `/crates/{name}`"
-        ))
-    })
+    };
+
+    let krate = reader.krate(name).await?;
+    reader.may_show(&krate.name)?;
+    let newest = newest_documented(&krate, |version| wanted.matches(version));
+    Ok(newest.and_then(|newest| Some((newest.version.to_string(), newest.docs.clone()?))))
+}
+
+/// Responds with the reason why the newest version that fits an address has no documentation.
+async fn explain_absence(
+    reader: &DocsReader,
+    pages: &PageState,
+    name: &str,
+    asked: &str,
+) -> Result<Response, ApiError> {
+    let krate = reader.krate(name).await?;
+    let (wanted, single) = (requirement(asked), Version::parse(asked).ok());
+    let fitting = krate.versions.iter().filter(|one| match &single {
+        Some(single) => single.without_build() == one.version.without_build(),
+        None => wanted.as_ref().is_some_and(|wanted| wanted.matches(&one.version)),
+    });
+    let newest = fitting
+        .max_by_key(|one| (!one.removed, !one.yanked, one.version.rank()))
+        .ok_or_else(|| no_version(name, asked))?;
+
+    let (name, version) = (&krate.name, newest.version.to_string());
+    let obstacle = Box::pin(find_obstacle(pages, name, newest)).await;
+    let mut response = ApiError::missing(obstacle.explain(name.as_str(), &version)).into_response();
+    if matches!(obstacle, DocsObstacle::Failed { .. }) {
+        response.extensions_mut().insert(LogPath(format!("/crates/{name}/{version}/docs")));
+    }
+    Ok(response)
 }
 
 /// Returns the archive that contains this path, if there is such a file.
@@ -122,6 +156,7 @@ fn archive_with(path: &str, docs: StoredDocs) -> Option<StoredArchive> {
 async fn elsewhere(
     reader: &DocsReader,
     archive: &DocsArchive,
+    own_library: &str,
     path: &str,
     uri: &Uri,
 ) -> Result<Option<String>, ApiError> {
@@ -129,11 +164,11 @@ async fn elsewhere(
         return Ok(Some(format!("{}/index.html", uri.path())));
     }
     let library = path.split('/').next().unwrap_or_default();
-    let Some(dependency) = archive.dependency(library) else {
+    let Some(dependency) = archive.dependency(library).filter(|_| library != own_library) else {
         return Ok(None);
     };
     let address = page_of(reader, dependency, encoded_path(uri)).await?;
-    // The list of libraries can contain the documented one.
+    // The list of libraries can give the documented one another name.
     Ok(address.filter(|address| address != uri.path()))
 }
 

@@ -233,6 +233,9 @@ pub mod command {
         /// As the event contains it.
         #[prost(message, optional, tag = "3")]
         pub docs: ::core::option::Option<super::super::super::event::v1::StoredDocs>,
+        /// Set from feature level 24 on.
+        #[prost(bool, tag = "4")]
+        pub keep_existing: bool,
     }
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
     pub struct Owners {

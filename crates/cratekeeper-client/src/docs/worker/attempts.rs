@@ -5,10 +5,9 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 
 use crate::docs::CrateVersion;
-use crate::print::note;
 
 /// How often a build can end this program before the worker gives up. The reason can also be a restart of the machine.
 const INTERRUPTIONS_MAX: usize = 3;
@@ -29,24 +28,25 @@ impl Attempts {
     pub(super) fn open(folder: &Path) -> anyhow::Result<Attempts> {
         fs::create_dir_all(folder)
             .with_context(|| format!("cannot create the folder {}", folder.display()))?;
-        let (file, building) = (folder.join("failed"), folder.join("building"));
-        let interrupted = read(&building)?;
-        let last = interrupted.lines().last().unwrap_or_default().to_owned();
-        let attempts_of_last = interrupted.lines().filter(|line| *line == last).count();
-        let mut attempts = Attempts {
+        // Release 0.6.0 wrote `failed`. Those versions get another attempt, because it neither used the mirror nor reported logs.
+        let (file, building) = (folder.join("failures"), folder.join("building"));
+        Ok(Attempts {
             failed: read(&file)?.lines().map(str::to_owned).collect(),
             file,
             downloads: BTreeMap::new(),
-            interrupted: lines(interrupted.lines()),
+            interrupted: lines(read(&building)?.lines()),
             building,
-        };
-        if attempts_of_last >= INTERRUPTIONS_MAX && !attempts.failed.contains(&last) {
-            note(format!(
-                "cannot document {last}: {INTERRUPTIONS_MAX} attempts ended this program, for example because they needed too much memory"
-            ));
-            attempts.add(last)?;
-        }
-        Ok(attempts)
+        })
+    }
+
+    /// Fails if builds of this version have ended this program too often.
+    pub(super) fn must_be_harmless(&self, published: &CrateVersion) -> anyhow::Result<()> {
+        let name = published.to_string();
+        ensure!(
+            self.interrupted.lines().filter(|line| *line == name).count() < INTERRUPTIONS_MAX,
+            "{INTERRUPTIONS_MAX} attempts ended the worker, for example because they needed too much memory"
+        );
+        Ok(())
     }
 
     pub(super) fn has_failed(&self, published: &CrateVersion) -> bool {
@@ -61,7 +61,8 @@ impl Attempts {
     }
 
     pub(super) fn fail(&mut self, published: &CrateVersion) -> anyhow::Result<()> {
-        self.add(published.to_string())
+        self.failed.insert(published.to_string());
+        write(&self.file, &lines(self.failed.iter().map(String::as_str)))
     }
 
     /// Counts a failed download of dependencies. Returns how often that has happened to this version.
@@ -69,12 +70,6 @@ impl Attempts {
         let count = self.downloads.entry(published.to_string()).or_default();
         *count += 1;
         *count
-    }
-
-    fn add(&mut self, published: String) -> anyhow::Result<()> {
-        self.failed.insert(published);
-        let failed = lines(self.failed.iter().map(String::as_str));
-        write(&self.file, &failed)
     }
 }
 
@@ -116,15 +111,15 @@ mod tests {
             ["killer@1.0.0", "harmless@1.0.0"].map(|text| text.parse().expect("a version"));
         for _ in 0..3 {
             let attempts = Attempts::open(folder.path()).expect("a folder");
-            assert!(!attempts.has_failed(&killer));
+            assert!(attempts.must_be_harmless(&killer).is_ok());
             drop(attempts.begin(&harmless).expect("it begins"));
             // A process that is killed drops nothing.
             std::mem::forget(attempts.begin(&killer).expect("it begins"));
         }
         for _ in 0..2 {
             let attempts = Attempts::open(folder.path()).expect("the same folder");
-            assert!(attempts.has_failed(&killer));
-            assert!(!attempts.has_failed(&harmless));
+            assert!(attempts.must_be_harmless(&killer).is_err());
+            assert!(attempts.must_be_harmless(&harmless).is_ok());
             drop(attempts.begin(&harmless).expect("it begins"));
         }
     }

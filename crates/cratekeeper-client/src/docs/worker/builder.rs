@@ -1,6 +1,6 @@
 //! Builds documentation for the worker. The worker downloads what a version needs, and a confined process then runs the code of its authors.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::num::NonZero;
 use std::path::Path;
@@ -18,8 +18,6 @@ use crate::worker::confinement::{Confinement, THIS_PROGRAM};
 use crate::worker::must_have_free_space;
 use crate::worker::unattended::{self, Limits};
 
-/// cargo looks for a workspace in all folders above a package, but not above this one.
-const SOURCES: &str = "target/package";
 const LIMITS: Limits = Limits {
     program: "cargo",
     output: "the documentation",
@@ -50,7 +48,7 @@ impl Builder {
     pub(super) fn prepare(&self) -> anyhow::Result<()> {
         let folder = &self.place.folder;
         delete(folder).with_context(|| format!("cannot delete {}", folder.display()))?;
-        for new in [SOURCES, "cargo", "tmp"] {
+        for new in ["cargo", "tmp"] {
             let new = folder.join(new);
             fs::create_dir_all(&new).with_context(|| format!("cannot create {}", new.display()))?;
         }
@@ -65,7 +63,7 @@ impl Builder {
         cargo: &Cargo,
     ) -> anyhow::Result<Vec<u8>> {
         let folder = &self.place.folder;
-        let manifest = source::download(published, api, &folder.join(SOURCES)).await?;
+        let manifest = source::download(published, api, folder).await?;
         let metadata = cargo.metadata_command(&manifest, &["--no-deps".to_owned()]);
         // Fails if there is no library.
         Package::find(&unattended::run(metadata, folder, None, &LIMITS).await?, &manifest)?;
@@ -85,8 +83,7 @@ impl Builder {
         let mut command = Command::new(THIS_PROGRAM);
         command.args(["docs", "build"]).arg(manifest);
         for (name, _) in std::env::vars_os() {
-            let upper = name.to_string_lossy().to_uppercase();
-            if is_secret(&upper) || PRIVATE.iter().any(|part| upper.contains(part)) {
+            if is_private(&name) {
                 command.env_remove(name);
             }
         }
@@ -107,6 +104,12 @@ impl Builder {
             .env("CARGO_NET_OFFLINE", "true");
         Ok(command)
     }
+}
+
+/// Returns whether a variable can contain a secret.
+pub(super) fn is_private(variable: &OsStr) -> bool {
+    let upper = variable.to_string_lossy().to_uppercase();
+    is_secret(&upper) || PRIVATE.iter().any(|part| upper.contains(part))
 }
 
 /// Begins with the programs of the toolchain. Those of rustup read its settings, which are private.
