@@ -2,6 +2,7 @@
 
 mod advisories;
 mod command_and_pages;
+mod crates;
 pub(crate) mod findings;
 pub(crate) mod gaps;
 mod guide;

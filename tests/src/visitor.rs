@@ -34,8 +34,9 @@ impl Visitor {
 
     /// Another visitor, who has signed in with `token`, unless it is empty.
     pub fn with_token(&self, token: &str) -> Visitor {
-        let session = ("cratekeeper-session".to_owned(), token.to_owned());
-        let session = Some(session).filter(|_| token != NO_TOKEN);
+        let is_secure = self.registry.starts_with("https:");
+        let name = if is_secure { "__Host-session" } else { "cratekeeper-session" };
+        let session = (token != NO_TOKEN).then(|| (name.to_owned(), token.to_owned()));
         self.with_cookies(session.into_iter().collect())
     }
 

@@ -55,7 +55,7 @@ pub(crate) struct WorkerArguments {
 
 #[derive(Debug, Args)]
 pub(crate) struct ReleaseArguments {
-    /// Package and its version, tag or digest, such as `npm:@acme/app@1.4.0` or `image:shop/api@1.4`.
+    /// Package and its version, tag or digest, such as `acme-kit@1.4.0`, `npm:@acme/app@1.4.0` or `image:shop/api@1.4`.
     release: ReleaseName,
     /// Choose one platform of an image, such as `linux/arm64`. Default: all of them.
     #[arg(long)]
@@ -74,10 +74,12 @@ pub(crate) async fn run(command: SbomCommand, global: &Global) -> anyhow::Result
     match command {
         SbomCommand::Worker(arguments) => worker::run(arguments, global).await,
         SbomCommand::Upload { target, files } => {
-            let document = read_files(&files)?.to_cyclonedx(None);
+            let list = read_files(&files)?;
+            let (document, has_project) =
+                (list.to_cyclonedx(None), !list.local_crates().is_empty());
             let answer =
                 global.api()?.put(&PATH).query_pairs(&target.query()).upload(document).await?;
-            print::answer_as(global.output, &answer, |it| report(&target.release, it))
+            print::answer_as(global.output, &answer, |it| report(&target.release, it, has_project))
         }
         SbomCommand::Get(target) => {
             let answer = global.api()?.get(&PATH).query_pairs(&target.query()).stream().await?;
@@ -94,7 +96,7 @@ pub fn syft_program() -> Option<PathBuf> {
     places.find_map(|place| place.join("syft").canonicalize().ok().filter(|it| it.is_file()))
 }
 
-fn report(name: &ReleaseName, upload: SbomUpload) {
+fn report(name: &ReleaseName, upload: SbomUpload, has_project: bool) {
     let packages = counted(upload.packages, "package");
     for release in upload.releases {
         let platform = release.platform.map(|it| format!(" ({it})"));
@@ -111,7 +113,7 @@ fn report(name: &ReleaseName, upload: SbomUpload) {
         }
     }
 
-    if upload.packages == 0 {
+    if upload.packages == 0 && !has_project {
         line("the SBOM is empty, so `cratekeeper audit` reports it as not checked");
     } else if upload.unchecked > 0 {
         let unchecked = counted(upload.unchecked, "package");

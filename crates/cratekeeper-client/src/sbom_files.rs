@@ -5,10 +5,10 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use cratekeeper_domain::{Format, is_crates_io, mirror_at};
+use cratekeeper_formats::lock_file::cargo;
 use cratekeeper_formats::sbom::{self, Component, Doubt, SBOM_BYTES_MAX, Sbom};
 
-use crate::lock_file::{LockedPackage, read_by_name, read_lock_file};
+use crate::lock_file::{read_by_name, read_lock_file};
 
 const LOCK_FILES: &str = "Pass a lock file, such as `package-lock.json`, `Cargo.lock`, `uv.lock` or `go.sum`, or an SBOM";
 
@@ -38,9 +38,7 @@ pub(crate) fn read_files(paths: &[PathBuf]) -> anyhow::Result<Sbom> {
 fn read_locked(path: &Path, file_name: &str) -> anyhow::Result<Option<Sbom>> {
     let name = file_name.to_ascii_lowercase();
     if name.ends_with("cargo.lock") {
-        // Those without a source are the project itself.
-        let crates = read_lock_file(path)?.into_iter().filter(|it| it.source.is_some());
-        Ok(Some(Sbom::of(crates.map(component_of))))
+        Ok(Some(cargo::to_sbom(&read_lock_file(path)?)))
     } else if name.contains(".cdx.") || name.contains(".spdx") {
         Ok(None)
     } else {
@@ -56,12 +54,4 @@ fn read_sbom(path: &Path) -> anyhow::Result<Sbom> {
 
     let context = || cannot() + ", which does not have the name of a supported lock file";
     sbom::read(&bytes).with_context(context)
-}
-
-fn component_of(krate: LockedPackage) -> Component {
-    let Some(index) = krate.index() else {
-        return Component::without_url(&krate.name, &krate.version, Doubt::NoRegistry);
-    };
-    let is_public = is_crates_io(index) || mirror_at(index).is_some();
-    Component { is_public, ..Component::of(Format::Crate, &krate.name, &krate.version) }
 }

@@ -4,3 +4,4 @@ mod build_facts;
 pub mod inspection;
 pub(crate) mod layout;
 mod manifest;
+pub mod packaged_lock;

@@ -1,5 +1,6 @@
-//! Reads which packages the lock files of all clients but cargo need from a registry.
+//! Reads which packages the lock files of all clients need from a registry. That of cargo has its own types.
 
+pub mod cargo;
 mod go;
 mod images;
 mod maven;

@@ -12,7 +12,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_domain::{Ecosystem, Rejection};
+use cratekeeper_domain::{Ecosystem, Format, Rejection};
 
 pub use self::component::{Component, OperatingSystem};
 pub use self::document::{read, read_scan};
@@ -33,6 +33,8 @@ pub struct Sbom {
     systems: BTreeSet<OperatingSystem>,
     /// Number of the entries whose names are missing, or could contain a password.
     nameless: u32,
+    /// The crates that a `Cargo.lock` takes from directories or Git, except for patches. Public crates with their names can be unrelated.
+    local_crates: BTreeSet<Component>,
 }
 
 impl Sbom {
@@ -62,6 +64,15 @@ impl Sbom {
         self.nameless
     }
 
+    pub fn local_crates(&self) -> &BTreeSet<Component> {
+        &self.local_crates
+    }
+
+    pub fn add_local_crate(&mut self, name: &str, version: &str) {
+        let krate = Component::of(Format::Crate, name, version);
+        self.local_crates.extend(krate.is_valid().then_some(krate));
+    }
+
     pub fn ecosystems(&self) -> BTreeSet<Ecosystem> {
         self.components().filter_map(Component::ecosystem).collect()
     }
@@ -80,6 +91,7 @@ impl Sbom {
 
     pub fn merge(&mut self, other: Sbom) {
         self.systems.extend(other.systems);
+        self.local_crates.extend(other.local_crates);
         self.nameless = self.nameless.saturating_add(other.nameless);
         for (component, licenses) in other.components {
             self.add(component, licenses);
@@ -88,11 +100,13 @@ impl Sbom {
 
     pub fn retain(&mut self, mut keeps: impl FnMut(&Component) -> bool) {
         self.components.retain(|component, _| keeps(component));
+        self.local_crates.retain(keeps);
     }
 
     /// Rejects a list that is beyond a limit. [`read`] does this, too.
     pub fn check_limits(&self) -> Result<(), Rejection> {
-        if self.components.len().max(self.packages() as usize) > SBOM_PACKAGES_MAX {
+        let entries = self.components.len() + self.local_crates.len();
+        if entries.max(self.packages() as usize) > SBOM_PACKAGES_MAX {
             return Err(too_many(SBOM_PACKAGES_MAX, "packages"));
         }
         if self.systems.len() > SYSTEMS_MAX {

@@ -1,6 +1,7 @@
 //! Compares lists of contents with the advisories that this node has. Findings are computed for each answer, and never stored.
 
 pub mod dismissals;
+mod expected;
 pub mod findings;
 pub mod gaps;
 pub mod own;

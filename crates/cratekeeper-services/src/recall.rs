@@ -117,6 +117,7 @@ async fn examine(
     let (nodes, is_current) = ask_nodes(app).await?;
     let lists_revision = app.cluster.sboms_revision()?;
     app.audit.sboms.wait_for_lists(lists_revision).await;
+    app.audit.sboms.wait_for_crates(&app.cluster).await;
     let mut more_warnings = Vec::from_iter((!is_current).then_some(Warning::NoMajority));
     let mut verdicts = None;
     if let (Some(since), Some(visibility)) = (asked.malware_since, asker.visibility()) {

@@ -5,3 +5,4 @@ pub mod needs;
 pub mod new_versions;
 pub mod platforms;
 pub mod retired_tags;
+pub(crate) mod spooling;

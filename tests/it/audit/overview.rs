@@ -87,7 +87,7 @@ async fn the_overview_counts_what_is_unchecked_or_not_in_use() {
 }
 
 /// Waits for a number of messages. Returns for each its advisory, and its packages with their numbers of advisories.
-async fn messages(receiver: &WebhookReceiver, count: usize) -> Vec<String> {
+pub(super) async fn messages(receiver: &WebhookReceiver, count: usize) -> Vec<String> {
     let found = || {
         let all = receiver.accepted().into_iter();
         Vec::from_iter(all.filter(|it| it["type"] == "vulnerability.found"))

@@ -98,8 +98,8 @@ async fn lists_have_all_formats(cluster: &Cluster, alice: &Client, bob: &Client)
     let page = page_with(cluster, alice.token(), "/", &texts).await;
     assert_eq!(names_in(&page, "new"), ["@acme/ui", "coal", "forge"]);
     assert_eq!(names_in(&page, "yours"), ["@acme/ui", "coal", "forge"]);
-    // This registry has no advisories about crates.
-    assert!(!page.contains("no open findings"), "{page}");
+    // Crates without public dependencies need no advisories.
+    page_with(cluster, alice.token(), "/", &[r#""clean" data-release="forge 1.0.0""#]).await;
     let texts = ["GHSA-1", "Fixed in <bdi>2.0.0"];
     page_with(cluster, alice.token(), "/me/problems", &texts).await;
     let page = page_with(cluster, bob.token(), "/", &["Most used"]).await;
@@ -146,12 +146,13 @@ async fn problems_have_filters(cluster: &Cluster, bob: &Client) {
     let admin = cluster.admin();
     let all = ["@acme/secret", "@acme/ui", "coal", "forge"];
     for (client, path, expected) in [
-        (&admin, "/admin/problems", &all[..]),
+        (&admin, "/admin/problems", &all[..2]),
         (&admin, "/admin/problems?kind=malware", &all[..1]),
-        (bob, "/vulnerabilities?team=&severity=&format=&kind=", &all[..]),
+        (bob, "/vulnerabilities?team=&severity=&format=&kind=", &all[..2]),
         (bob, "/vulnerabilities?severity=high", &all[..2]),
         (bob, "/vulnerabilities?severity=critical", &all[..1]),
-        (bob, "/vulnerabilities?format=crate", &all[2..]),
+        (bob, "/vulnerabilities?format=crate", &[]),
+        (bob, "/vulnerabilities?format=npm", &all[..2]),
         (bob, "/vulnerabilities?team=%40me", &[]),
         (bob, "/me/problems", &[]),
     ] {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    Audit, Checksum, PackageId, ReleaseSboms, ReportedFindings, StreamId, StreamState,
+    Audit, Checksum, Ecosystem, Format, PackageId, ReleaseSboms, ReportedFindings, StreamId,
+    StreamState, Visibility,
 };
 
 use super::Cluster;
@@ -48,6 +49,18 @@ impl Cluster {
     /// Returns the named ecosystems and the dismissals, as applied on this node. They are always in memory.
     pub fn audit(&self) -> Arc<Audit> {
         self.node.state().audit()
+    }
+
+    /// Returns whether audits need the advisories of an ecosystem. The lock files in crates are lists that no event names.
+    pub fn is_audited(&self, ecosystem: Ecosystem) -> bool {
+        self.audit().ecosystems.contains(&ecosystem)
+            || (ecosystem == Format::Crate.into() && self.has_crates())
+    }
+
+    /// Returns false while this node catches up.
+    pub fn has_crates(&self) -> bool {
+        let everything = Visibility::new(Arc::default(), None);
+        self.crates(None, 1, &everything).is_ok_and(|names| !names.is_empty())
     }
 
     /// Returns what webhooks have reported. The first call reads all reports.

@@ -16,6 +16,8 @@ pub(super) const MAINTAINED_PROPERTY: &str = "cratekeeper:maintained-by-distribu
 pub(super) const HAS_DOUBTS_PROPERTY: &str = "cratekeeper:marks-unchecked";
 /// Property of the document. The names of these entries are not kept, because they can contain passwords.
 pub(super) const WITHOUT_URL_PROPERTY: &str = "cratekeeper:entries-without-url";
+/// Property of the document, once for each local crate. As components, scanners and older releases would take them for public ones.
+pub(super) const LOCAL_CRATE_PROPERTY: &str = "cratekeeper:local-crate";
 
 const ENCODED: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_').remove(b'~').remove(b':');
@@ -23,10 +25,15 @@ const ENCODED: &AsciiSet =
 impl Sbom {
     /// `subject` is the name and version of the release, and the time of its list.
     pub fn to_cyclonedx(&self, subject: Option<[&str; 3]>) -> Vec<u8> {
-        let mut metadata = json!({"properties": [
-            {"name": WITHOUT_URL_PROPERTY, "value": self.nameless.to_string()},
-            {"name": HAS_DOUBTS_PROPERTY, "value": "true"},
-        ]});
+        let mut properties = vec![
+            json!({"name": WITHOUT_URL_PROPERTY, "value": self.nameless.to_string()}),
+            json!({"name": HAS_DOUBTS_PROPERTY, "value": "true"}),
+        ];
+        for Component { name, version, .. } in &self.local_crates {
+            let value = format!("{name}@{version}");
+            properties.push(json!({"name": LOCAL_CRATE_PROPERTY, "value": value}));
+        }
+        let mut metadata = json!({"properties": properties});
         if let Some([name, version, time]) = subject {
             metadata["timestamp"] = time.into();
             metadata["component"] =

@@ -5,7 +5,7 @@ use std::mem::take;
 
 use cratekeeper_domain::{Rejection, decode_text};
 
-use super::cyclonedx::{HAS_DOUBTS_PROPERTY, WITHOUT_URL_PROPERTY};
+use super::cyclonedx::{HAS_DOUBTS_PROPERTY, LOCAL_CRATE_PROPERTY, WITHOUT_URL_PROPERTY};
 use super::entry::Entry;
 use super::fields::{read_json, read_xml};
 use super::{OperatingSystem, SBOM_BYTES_MAX, SBOM_PACKAGES_MAX, Sbom};
@@ -78,6 +78,8 @@ struct Document {
     /// Only our own documents have it.
     nameless: Option<u32>,
     has_doubts: bool,
+    /// Each as `NAME@VERSION`.
+    local_crates: Vec<String>,
     /// Number of the licenses in `entries`.
     licenses: usize,
     /// Texts of the property, reference or relationship that is being read. Its keys can have any order.
@@ -105,7 +107,7 @@ impl Document {
             self.receive_inner(field, text);
         }
 
-        if self.entries.len().max(self.systems.len()) > ENTRIES_MAX {
+        if self.entries.len().max(self.systems.len()).max(self.local_crates.len()) > ENTRIES_MAX {
             return Err(too_many(SBOM_PACKAGES_MAX, "packages"));
         }
         if self.licenses > ALL_LICENSES_MAX {
@@ -152,6 +154,7 @@ impl Document {
             "OWNS" => self.owners.push((first, second)),
             _ if first == WITHOUT_URL_PROPERTY => self.nameless = second.parse().ok(),
             _ if first == HAS_DOUBTS_PROPERTY => self.has_doubts = true,
+            _ if first == LOCAL_CRATE_PROPERTY => self.local_crates.push(second),
             _ => {}
         }
     }
@@ -250,6 +253,9 @@ impl Document {
             sbom.add(component, entry.licenses.iter().cloned());
         }
         sbom.systems.extend(self.systems);
+        for (name, version) in self.local_crates.iter().filter_map(|it| it.split_once('@')) {
+            sbom.add_local_crate(name, version);
+        }
 
         match self.nameless {
             Some(_) if !self.has_doubts => sbom.infer_doubts(),

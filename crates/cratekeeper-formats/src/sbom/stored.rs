@@ -24,6 +24,8 @@ struct StoredList<Licenses> {
     components: Vec<(Component, Licenses)>,
     /// Entries with a name, but no package URL. 0.5.0 lacks this field and could not hide them, so `without_url` counts them, too.
     others: Option<Vec<(Component, Licenses)>>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    local_crates: BTreeSet<Component>,
 }
 
 impl Sbom {
@@ -36,6 +38,7 @@ impl Sbom {
             without_url: others.iter().fold(self.nameless, |count, _| count.saturating_add(1)),
             components,
             others: Some(others),
+            local_crates: self.local_crates,
         };
         let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
         encoder.write_all(&serde_json::to_vec(&list)?)?;
@@ -69,6 +72,7 @@ impl Sbom {
             components: entries.map(|(it, licenses)| (it, to_set(licenses))).collect(),
             systems: list.systems,
             nameless: list.without_url,
+            local_crates: list.local_crates,
         };
         if list.others.is_none() {
             sbom.infer_doubts();

@@ -10,16 +10,18 @@ use axum::response::{IntoResponse, Response};
 use cratekeeper_api::{ReplacedSbom, SbomRelease, SbomUpload};
 use cratekeeper_base::compute;
 use cratekeeper_domain::{
-    AuditCommand, Checksum, Login, PackageId, SbomChange, SbomCommand, SbomObject, SbomOrigin,
-    StoredSbom, Timestamp, Visibility,
+    AuditCommand, Checksum, Format, Login, PackageId, SbomChange, SbomCommand, SbomObject,
+    SbomOrigin, StoredSbom, Timestamp, Visibility,
 };
+use cratekeeper_formats::krate::packaged_lock::PackagedLock;
 use cratekeeper_formats::sbom::{self, SBOM_BYTES_MAX, Sbom};
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::own::is_hidden;
+use cratekeeper_services::audit::sboms::lock_files::load_lock;
 use cratekeeper_services::audit::sboms::objects::load;
 use cratekeeper_services::releases::platforms::ResolvedRelease;
-use cratekeeper_store::new_object_id;
 use cratekeeper_store::spool::SpooledFile;
+use cratekeeper_store::{StoreError, new_object_id};
 use futures::future::BoxFuture;
 use http::Uri;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
@@ -107,6 +109,7 @@ pub(crate) async fn upload(
 /// Get the SBOM of a release.
 ///
 /// Joins the lists of the worker and the publisher, and those of all platforms of an index. Leaves out packages that the caller may not read.
+/// Without an upload, a crate with a program has the list of its `Cargo.lock`.
 #[utoipa::path(
     get, path = "/api/v1/package/sbom", operation_id = "get_sbom", tag = "packages",
     params(PackageParameter, ReleaseParameter, PlatformParameter),
@@ -147,6 +150,10 @@ pub fn cyclonedx_of<'a>(
         let (mut packages, mut stored_at_ms) = (0, 0);
         for release in releases {
             let lists = app.cluster.sboms(id, &release.release)?;
+            if id.format() == Format::Crate && lists.publisher.is_none() {
+                (all, stored_at_ms) = load_packaged(app, id, &release.release).await?;
+                continue;
+            }
             // Without this platform, the document would still look complete.
             if lists.worker.is_none() && lists.publisher.is_none() {
                 let which = release.platform.map(|it| format!(" for {it}"));
@@ -173,7 +180,7 @@ pub fn cyclonedx_of<'a>(
         let subject = [id.to_string(), version.to_owned(), Timestamp(stored_at_ms).to_string()];
         app.compute(move |app| {
             let mut hidden = BTreeSet::new();
-            for component in all.components() {
+            for component in all.components().chain(all.local_crates()) {
                 if is_hidden(&app.cluster, &visibility, component)? {
                     hidden.insert(component.clone());
                 }
@@ -183,6 +190,23 @@ pub fn cyclonedx_of<'a>(
         })
         .await
     })
+}
+
+/// Returns the list in the tarball of a crate, and its time.
+async fn load_packaged(app: &App, id: &PackageId, version: &str) -> Result<(Sbom, u64), ApiError> {
+    let loaded = load_lock(app, id, version).await.map_err(|error| {
+        error.downcast().unwrap_or_else(|other| StoreError::Unavailable(other.into()))
+    });
+    let reason = match loaded? {
+        (PackagedLock::List(list), published_at_ms) => return Ok((list, published_at_ms)),
+        (PackagedLock::Library, _) => {
+            "the users of a library choose the versions of its dependencies"
+        }
+        (PackagedLock::Missing | PackagedLock::Invalid, _) => "it contains no usable `Cargo.lock`",
+    };
+    Err(ApiError::missing(format!(
+        "`{id}@{version}` has no SBOM, because {reason}. `cratekeeper sbom upload` stores one"
+    )))
 }
 
 /// Returns the package, the version and the platform in the query.

@@ -101,7 +101,7 @@ impl EcosystemList {
 
     /// Keeps the list current, once rules or audits need it. Never returns.
     pub(super) async fn maintain(&self, spool_dir: &Path) {
-        while self.turn.is_some() && !self.cluster.audit().ecosystems.contains(&self.ecosystem) {
+        while self.turn.is_some() && !self.cluster.is_audited(self.ecosystem) {
             sleep(NAMING_INTERVAL).await;
         }
         self.start().await;

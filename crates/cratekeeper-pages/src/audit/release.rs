@@ -47,7 +47,7 @@ impl AuditPage<'_> {
                 section.card {
                     div.heading {
                         h2 { (sentence(&audit.summary)) }
-                        @if audit.packages > 0 { a.button href={ (self.address) "as=cyclonedx" } rel="nofollow" { "Download the SBOM" } }
+                        @if audit.has_sbom { a.button href={ (self.address) "as=cyclonedx" } rel="nofollow" { "Download the SBOM" } }
                     }
                     @if let Some(folded) = &audit.folded_summary { p { (sentence(folded)) } }
                     @for note in &audit.notes { p.footnote { (sentence(note)) } }

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use cratekeeper_api::AuditGap;
-use cratekeeper_domain::{Distribution, Ecosystem, ReleaseSboms, SbomOrigin};
+use cratekeeper_domain::{Distribution, Ecosystem, Format, ReleaseSboms, SbomOrigin};
+use cratekeeper_formats::krate::packaged_lock::{LOCK_BYTES_MAX, PackagedLock};
 use cratekeeper_formats::sbom::{Component, Doubt, OperatingSystem, Sbom, open_guesses};
 use cratekeeper_mirror::{Coverage, Osv};
 
@@ -16,6 +17,11 @@ const JAVA_ARCHIVES: [&str; 8] = [".jar", ".war", ".ear", ".hpi", ".jpi", ".kar"
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Gap {
     NoList,
+    NoLockFile,
+    InvalidLockFile,
+    UnreadableTarball,
+    /// The list of a crate does not fit its manifest.
+    ForeignList,
     /// An index names a platform that no one has pushed.
     NoManifest,
     NoWorker,
@@ -62,6 +68,15 @@ impl Gap {
         }
     }
 
+    /// Returns what a crate without an uploaded list lacks.
+    pub fn of_lock<List>(lock: &PackagedLock<List>) -> Option<Gap> {
+        match lock {
+            PackagedLock::List(_) | PackagedLock::Library => None,
+            PackagedLock::Missing => Some(Gap::NoLockFile),
+            PackagedLock::Invalid => Some(Gap::InvalidLockFile),
+        }
+    }
+
     /// Returns the gaps that follow from the contents of one list. They never change.
     pub fn in_list(list: &Sbom, origin: Option<SbomOrigin>) -> Vec<Gap> {
         Gap::in_list_with(list, origin, list.components().map(|it| it.unchecked().is_some()))
@@ -75,7 +90,8 @@ impl Gap {
     ) -> Vec<Gap> {
         let mut gaps = Vec::new();
         if list.packages() == 0 {
-            gaps.push(Gap::Empty(origin));
+            // A `Cargo.lock` with only the project shows that there are no dependencies.
+            gaps.extend(list.local_crates().is_empty().then_some(Gap::Empty(origin)));
         } else if !list.has_comparable() {
             gaps.push(Gap::NothingComparable(origin));
         }
@@ -149,6 +165,10 @@ impl Gap {
         };
         match self {
             Gap::NoList => ("no_list", "There is no SBOM. Upload one with `cratekeeper sbom upload`.".to_owned()),
+            Gap::NoLockFile => ("no_list", "The program was published without a `Cargo.lock`. Upload one with `cratekeeper sbom upload`.".to_owned()),
+            Gap::InvalidLockFile => ("no_list", format!("The `Cargo.lock` in the crate is invalid, or larger than {} MiB. Upload one with `cratekeeper sbom upload`.", LOCK_BYTES_MAX >> 20)),
+            Gap::UnreadableTarball => ("unreadable_list", "The crate cannot be read from blob storage. The log of the node has the cause.".to_owned()),
+            Gap::ForeignList => ("foreign_list", "The SBOM lacks this crate or one of its dependencies. Upload the crate's own `Cargo.lock` with `cratekeeper sbom upload`.".to_owned()),
             Gap::NoManifest => ("no_list", "The index names this platform, but the registry does not have it.".to_owned()),
             Gap::NoWorker => ("no_list", "No worker has listed the contents of the image yet. If none runs, start `cratekeeper sbom worker`, or upload an SBOM of the entire image.".to_owned()),
             Gap::AwaitsWorker => ("no_list", "The worker has not listed the contents of the image yet.".to_owned()),
@@ -173,6 +193,7 @@ impl Gap {
                 match coverage {
                     Coverage::Current | Coverage::FirstReading => ("not_read", format!("The registry is reading the advisories of {ecosystem} for the first time.")),
                     Coverage::Failed => ("not_read", format!("The registry cannot read the advisories of {ecosystem}. The log of the leader has the cause.")),
+                    Coverage::NoSource if *ecosystem == Format::Crate.into() => ("no_source", format!("The registry has no advisories of {ecosystem}. Ask its operator to set `policy.advisories` or `policy.osv`, or to import a bundle.")),
                     Coverage::NoSource => ("no_source", format!("The registry has no advisories of {ecosystem}. Ask its operator to set `policy.osv`, or to import a bundle.")),
                     Coverage::Outdated => ("outdated", format!("The advisories of {ecosystem} have not been updated for more than 7 days.")),
                     Coverage::UnknownRelease => ("no_advisories", format!("The database has no advisories about {release}.")),

@@ -1,7 +1,9 @@
 //! All lists of contents in memory, and what follows from them for the releases in use. One thread does all the work, in rounds: it loads new
 //! lists into the index, finds the releases in use, and compares their components and direct dependencies with the advisories. Requests read its last survey.
 
+mod crate_reader;
 mod index;
+pub mod lock_files;
 pub mod objects;
 mod overview;
 pub mod queue;
@@ -15,6 +17,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use cratekeeper_base::patience;
+use cratekeeper_cluster::Cluster;
 use parking_lot::RwLock;
 use tokio::sync::watch::Sender;
 use tokio::time::timeout;
@@ -33,6 +37,8 @@ const WAIT_MAX: Duration = Duration::from_secs(1);
 const SMALL_WAIT_MAX: Duration = Duration::from_secs(8);
 /// The same for a page that only marks some releases. It does not wait for a slow round.
 const PAGE_WAIT_MAX: Duration = Duration::from_secs(2);
+/// How long a request waits for the lock files of new crates.
+const CRATES_WAIT_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 pub struct Sboms {
@@ -43,6 +49,8 @@ pub struct Sboms {
     served: Sender<u64>,
     /// The last revision of the lists of which this node has tried to read all.
     indexed: Sender<u64>,
+    /// The last result of `Cluster::package_writes` for which this node has tried to read all crates.
+    crates_indexed: Sender<Option<u64>>,
     /// The newest event that the survey includes.
     followed: AtomicU64,
     has_many_lists: AtomicBool,
@@ -62,6 +70,15 @@ impl Sboms {
         }
     }
 
+    /// Waits a moment until the index has the lock files of all crates.
+    pub(crate) async fn wait_for_crates(&self, cluster: &Cluster) {
+        let writes = Some(cluster.package_writes());
+        if *self.crates_indexed.borrow() < writes && cluster.has_crates() {
+            self.requested.send_modify(|_| {});
+            wait_until(&self.crates_indexed, writes, patience(CRATES_WAIT_MAX)).await;
+        }
+    }
+
     /// Waits for a round that begins after this call, and returns whether it has ended in time.
     async fn wait_for_round(&self, limit: Duration) -> bool {
         let mut ticket = 0;
@@ -78,6 +95,6 @@ impl Sboms {
 }
 
 /// A timeout is not an error, because answers report what is missing.
-async fn wait_until(progress: &Sender<u64>, wanted: u64, limit: Duration) -> bool {
+async fn wait_until<T: Ord>(progress: &Sender<T>, wanted: T, limit: Duration) -> bool {
     timeout(limit, progress.subscribe().wait_for(|reached| wanted <= *reached)).await.is_ok()
 }

@@ -5,11 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use cratekeeper_api::{AuditReport, AuditedPackage, UncheckedEntry};
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::Visibility;
-use cratekeeper_domain::words::plural;
+use cratekeeper_domain::words::{plural, some_of};
 use cratekeeper_formats::sbom::{Doubt, Sbom, open_guesses};
 
+use super::findings::findings_of;
 use super::own::is_hidden;
 use super::sentences::first_of;
+use crate::app::App;
+
+/// Maximum number of advisories that a note names for one crate.
+const ADVISORIES_NAMED_MAX: usize = 3;
 
 /// Adds them to the report, with one note for each reason. Returns whether there are any. Without a `reader`, no name is hidden.
 pub(super) fn name_unchecked(
@@ -53,6 +58,38 @@ pub(super) fn name_unchecked(
             .push(format!("{subject} not checked, and the SBOM has no name that can be shown."));
     }
     Ok(nameless > 0 || !names.is_empty())
+}
+
+/// Adds a note about the local crates that would have findings if they were public. Returns whether there are any.
+pub(super) fn name_local_crates(
+    app: &App,
+    reader: Option<&Visibility>,
+    list: &Sbom,
+    report: &mut AuditReport,
+) -> Result<bool, ReadError> {
+    let mut names = BTreeSet::new();
+    for krate in list.local_crates() {
+        let findings = findings_of(&app.mirrors.osv, krate);
+        if findings.is_empty()
+            || reader.map_or(Ok(false), |it| is_hidden(&app.cluster, it, krate))?
+        {
+            continue;
+        }
+        let ids = Vec::from_iter(findings.iter().map(|it| it.advisory.cve_or_id().to_owned()));
+        names.insert(format!(
+            "{} {} ({})",
+            krate.name,
+            krate.version,
+            some_of(&ids, ADVISORIES_NAMED_MAX)
+        ));
+    }
+
+    let named = first_of(&names, "");
+    let note = format!(
+        "Crates from the project or from Git have the name and version of public crates with advisories: {named}. If they are copies, the advisories apply."
+    );
+    report.notes.extend((!names.is_empty()).then_some(note));
+    Ok(!names.is_empty())
 }
 
 fn explain(doubt: Doubt) -> &'static str {

@@ -9,6 +9,7 @@ use cratekeeper_domain::{Problem, StreamId, Visibility};
 use cratekeeper_formats::sbom::Component;
 
 use super::dismissals::Dismissals;
+use super::expected::ExpectedNames;
 use super::findings::Finding;
 use super::gaps::Gap;
 use super::own::is_hidden;
@@ -20,6 +21,8 @@ pub struct Dependencies {
     pub(crate) gap: Option<Gap>,
     /// The [`hash`] of the stream of each package that it needs for more than development.
     pub(crate) streams: Box<[u64]>,
+    /// Set for a crate.
+    pub(crate) expected: Option<ExpectedNames>,
 }
 
 /// A problem as an entry of a list. Only vulnerabilities and malware have findings.

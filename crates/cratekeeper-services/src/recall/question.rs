@@ -145,7 +145,7 @@ fn unmirrored(app: &App, name: &str) -> Option<Ecosystem> {
     let of_crates = app.mirrors.all().map(|_| Format::Crate);
     let mut mirrored = of_crates.chain(app.mirrors.all_public().map(|it| it.upstream.format()));
     let is_mirrored = mirrored.any(|format| ecosystem.format() == Some(format));
-    (!is_mirrored && app.cluster.audit().ecosystems.contains(&ecosystem)).then_some(ecosystem)
+    (!is_mirrored && app.cluster.is_audited(ecosystem)).then_some(ecosystem)
 }
 
 /// Returns an error message if no build can have the package from this upstream. The configuration may have been different before.

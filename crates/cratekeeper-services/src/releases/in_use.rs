@@ -4,7 +4,9 @@ use std::cmp::Reverse;
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::format::ranges::Choices;
-use cratekeeper_domain::{ArtifactKind, ImageManifest, ImageName, Mark, PackageId, TaggedManifest};
+use cratekeeper_domain::{
+    ArtifactKind, Checksum, Format, ImageManifest, ImageName, Mark, PackageId, TaggedManifest,
+};
 use cratekeeper_downloads::LastUses;
 use cratekeeper_formats::image::attached::subject_of;
 
@@ -31,6 +33,16 @@ pub struct UsedRelease {
     pub is_default: bool,
     /// Set if the release is an index. Its parts can be attestations, and the image can lack some of them.
     pub index: Option<Box<ImageManifest>>,
+    /// Set if the release is a crate.
+    pub tarball: Option<Tarball>,
+}
+
+#[derive(Clone, Copy)]
+pub struct Tarball {
+    pub checksum: Checksum,
+    pub published_at_ms: u64,
+    /// Sequence of the event that has published it.
+    pub sequence: u64,
 }
 
 struct Candidate {
@@ -87,6 +99,13 @@ fn versions(
         release: UsedRelease {
             name: name.clone(),
             is_default: default == Some(name),
+            tarball: version.files.values().next().filter(|_| id.format() == Format::Crate).map(
+                |it| Tarball {
+                    checksum: it.file.checksum,
+                    published_at_ms: it.published_at_ms,
+                    sequence: it.sequence,
+                },
+            ),
             ..UsedRelease::default()
         },
         order: version.order(),
@@ -127,6 +146,7 @@ fn manifests(
                 name,
                 is_container,
                 is_default: false,
+                tarball: None,
                 tag: last_tag.map(|(tag, _)| tag.to_string()),
                 index: manifest.media_type.is_index().then(|| Box::new(manifest)),
             },

@@ -116,8 +116,14 @@ impl Plan {
     }
 
     pub(super) fn verdict(&self, release: &Release) -> &'static str {
+        let is_library_crate = release.kind() == "cargo";
+        let needed = release.dependency.map(|it| it.0).or(release.has_range.then_some(0));
+        let is_foreign =
+            |list: &[Part]| needed.is_some_and(|part| list.iter().all(|it| it.0 != part));
         let mut verdict = match release.list.as_deref() {
+            None if is_library_crate => "clean",
             None | Some([]) => "unchecked",
+            Some(list) if is_library_crate && is_foreign(list) => "unchecked",
             Some(_) => "clean",
         };
         for (number, major) in release.parts() {

@@ -1,11 +1,14 @@
-//! Collects the lists of a release from the store. It never uses the index in memory, which can be incomplete.
+//! Collects the lists of a release from the store. It never relies on the index in memory, which can be incomplete.
 
 use std::collections::BTreeMap;
 
-use cratekeeper_domain::{PackageId, SbomOrigin};
+use cratekeeper_base::with_causes;
+use cratekeeper_domain::{Format, PackageId, SbomOrigin};
+use cratekeeper_formats::krate::packaged_lock::PackagedLock;
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::gaps::Gap;
 use cratekeeper_services::audit::report::Contents;
+use cratekeeper_services::audit::sboms::lock_files::load_lock;
 use cratekeeper_services::audit::sboms::objects::load;
 use cratekeeper_services::audit::sboms::workers::Workers;
 use cratekeeper_services::releases::platforms::ResolvedRelease;
@@ -16,6 +19,9 @@ use crate::limits::AUDITED_PACKAGES_MAX;
 const NO_PUBLISHER_LIST: &str = "The publisher has uploaded no lock file. The worker misses bundled JavaScript, and crates in programs that were built without `cargo auditable`.";
 const NO_WORKER_LIST: &str =
     "No worker has listed the image. Only the publisher's list was checked.";
+const LIBRARY: &str = "The users of a library choose the versions of its dependencies. So only direct dependencies count, and only if all matching versions have an advisory.";
+const PROGRAM: &str =
+    "The SBOM is the `Cargo.lock` in the crate, which `cargo install` uses only with `--locked`.";
 
 /// Joins the lists of a version, or those of all platforms of an image.
 pub(super) async fn contents(
@@ -23,6 +29,12 @@ pub(super) async fn contents(
     id: &PackageId,
     parts: &[ResolvedRelease],
 ) -> Result<Contents, ApiError> {
+    if let (Format::Crate, [part]) = (id.format(), parts)
+        && app.cluster.sboms(id, &part.release)?.publisher.is_none()
+    {
+        return Ok(contents_of_tarball(app, id, &part.release).await);
+    }
+
     let mut contents = Contents::default();
     let mut worker_runs = None;
     // Each origin has its own limit. Otherwise, large lists of the publisher could keep those of the worker unread.
@@ -77,4 +89,26 @@ pub(super) async fn contents(
         }
     }
     Ok(contents)
+}
+
+async fn contents_of_tarball(app: &App, id: &PackageId, version: &str) -> Contents {
+    let mut contents = Contents::default();
+    let mut gaps = Vec::new();
+    match load_lock(app, id, version).await {
+        Ok((PackagedLock::List(list), _)) => {
+            gaps = Gap::in_list(&list, None);
+            contents.notes.extend((list.packages() > 0).then_some(PROGRAM));
+            contents.list = list;
+        }
+        Ok((PackagedLock::Library, _)) => {
+            contents.notes.insert(LIBRARY);
+            contents.is_library = true;
+        }
+        Ok((other, _)) => gaps.extend(Gap::of_lock(&other)),
+        Err(error) => {
+            tracing::warn!(%id, error = with_causes(&*error), "cannot read the lock file of a crate");
+            gaps.push(Gap::UnreadableTarball);
+        }
+    }
+    Contents { gaps: gaps.iter().map(|gap| gap.to_api(None)).collect(), ..contents }
 }

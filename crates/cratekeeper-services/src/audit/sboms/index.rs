@@ -1,14 +1,18 @@
 //! The lists in memory. Each distinct component exists once and has a number, and each distinct list is a row of such numbers.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::iter;
 use std::sync::Arc;
 
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Checksum, Distribution, Ecosystem, PackageId, SbomOrigin};
+use cratekeeper_domain::{
+    Checksum, CrateName, Distribution, Ecosystem, PackageId, SbomOrigin, Visibility,
+};
+use cratekeeper_formats::krate::packaged_lock::PackagedLock;
 use cratekeeper_formats::sbom::{Component, Sbom};
 
 use super::Sboms;
+use crate::audit::expected::{ExpectedNames, NameHash};
 use crate::audit::gaps::{Gap, section_of};
 
 /// Maximum numbers of distinct components, and of the entries of all lists. They need about 350 and 200 MB. Further lists stay unread.
@@ -31,6 +35,8 @@ pub(super) struct Index {
     free: Vec<usize>,
     entries: usize,
     pub(super) lists: HashMap<ListKey, IndexedList>,
+    /// By the checksum of the tarball.
+    pub(super) crates: HashMap<Checksum, PackagedLock<Box<IndexedList>>>,
 }
 
 /// A component, and the facts about it that are too expensive to compute for each list.
@@ -40,6 +46,7 @@ struct Slot {
     lists: u32,
     section: Option<Section>,
     is_unchecked: bool,
+    name: NameHash,
 }
 
 /// A set of numbers, as the differences between them in LEB128.
@@ -52,6 +59,7 @@ pub(super) struct IndexedList {
     pub(super) sections: Vec<Section>,
     pub(super) names_system: bool,
     pub(super) has_guesses: bool,
+    local_crates: Box<[NameHash]>,
 }
 
 /// The releases whose lists name some components. It includes hidden packages.
@@ -71,7 +79,18 @@ pub struct Mention {
     pub components: Vec<Arc<Component>>,
 }
 
+/// Returns the names of all crates, including hidden ones.
+pub(super) fn all_crates(cluster: &Cluster) -> Result<Vec<CrateName>, ReadError> {
+    cluster.crates(None, usize::MAX, &Visibility::new(Arc::default(), None))
+}
+
 impl Sboms {
+    /// Never waits for the index.
+    pub(super) fn is_known_library(&self, tarball: Checksum) -> bool {
+        let index = self.index.try_read();
+        index.is_some_and(|it| matches!(it.crates.get(&tarball), Some(PackagedLock::Library)))
+    }
+
     /// Searches the lists of all releases, however old. Blocks for a moment.
     pub fn releases_with(
         &self,
@@ -86,10 +105,10 @@ impl Sboms {
         }
 
         let mut mentions = Mentions::default();
-        for (package, release, sboms) in rows {
+        let mut search = |package: &PackageId, release: &str, lists: &[Option<&IndexedList>]| {
             let mut found = BTreeSet::new();
-            for (origin, stored) in sboms.lists() {
-                match index.lists.get(&(stored.list.checksum, origin)) {
+            for indexed in lists {
+                match indexed {
                     Some(list) => {
                         found.extend(list.row.numbers().filter(|number| wanted[*number]));
                         mentions.with_guesses.extend(list.has_guesses.then(|| package.clone()));
@@ -99,7 +118,29 @@ impl Sboms {
             }
             if !found.is_empty() {
                 let components = found.iter().map(|it| Arc::clone(index.component(*it))).collect();
-                mentions.releases.push(Mention { package, release, components });
+                mentions.releases.push(Mention {
+                    package: package.clone(),
+                    release: release.to_owned(),
+                    components,
+                });
+            }
+        };
+
+        for (package, release, sboms) in &rows {
+            let keys = sboms.lists().map(|(origin, stored)| (stored.list.checksum, origin));
+            search(package, release, &Vec::from_iter(keys.map(|key| index.lists.get(&key))));
+        }
+
+        let uploaded: HashSet<_> = rows.iter().map(|(id, release, _)| (id, release)).collect();
+        for name in all_crates(cluster)? {
+            for published in cluster.versions(&name.canonical())? {
+                let (id, release) = (name.id(), published.version.to_string());
+                match index.crates.get(&published.checksum) {
+                    _ if published.removed || uploaded.contains(&(&id, &release)) => {}
+                    Some(PackagedLock::List(list)) => search(&id, &release, &[Some(list)]),
+                    Some(_) => {}
+                    None => search(&id, &release, &[None]),
+                }
             }
         }
         Ok(mentions)
@@ -137,19 +178,36 @@ impl Index {
 
     /// Adds a list that the index does not have.
     pub(super) fn add(&mut self, key: ListKey, list: &Sbom) {
+        let indexed = self.intern_list(list, Some(key.1));
+        self.lists.insert(key, indexed);
+    }
+
+    /// Adds a crate that the index does not have. It stays, like its tarball.
+    pub(super) fn add_crate(&mut self, tarball: Checksum, lock: PackagedLock) {
+        let indexed = lock.map(|list| Box::new(self.intern_list(&list, None)));
+        self.crates.insert(tarball, indexed);
+    }
+
+    /// Like [`ExpectedNames::gap_in`], for a list of this index.
+    pub(super) fn gap_in(&self, list: &IndexedList, expected: &ExpectedNames) -> Option<Gap> {
+        let names = list.row.numbers().map(|number| self.components[number].name);
+        expected.gap_among(names, &list.local_crates)
+    }
+
+    fn intern_list(&mut self, list: &Sbom, origin: Option<SbomOrigin>) -> IndexedList {
         let numbers = Vec::from_iter(list.components().map(|it| self.intern(it)));
         self.entries += numbers.len();
 
         let sections = BTreeSet::from_iter(numbers.iter().filter_map(|it| self.section(*it)));
         let unchecked = numbers.iter().map(|it| self.components[*it].is_unchecked);
-        let indexed = IndexedList {
-            gaps: Gap::in_list_with(list, Some(key.1), unchecked),
+        IndexedList {
+            gaps: Gap::in_list_with(list, origin, unchecked),
             row: Row::new(numbers),
             sections: Vec::from_iter(sections),
             has_guesses: list.components().any(Component::is_guess),
             names_system: !list.systems().is_empty(),
-        };
-        self.lists.insert(key, indexed);
+            local_crates: list.local_crates().iter().map(|it| NameHash::new(&it.name)).collect(),
+        }
     }
 
     pub(super) fn retain(&mut self, keeps: impl Fn(&ListKey) -> bool) {
@@ -176,7 +234,8 @@ impl Index {
         let number = self.free.pop().unwrap_or(self.end());
         self.numbers.insert(Arc::clone(&shared), number);
         let (section, is_unchecked) = (section_of(component), component.unchecked().is_some());
-        let new = Slot { component: shared, lists: 1, section, is_unchecked };
+        let name = NameHash::new(&component.name);
+        let new = Slot { component: shared, name, lists: 1, section, is_unchecked };
         match self.components.get_mut(number) {
             Some(slot) => *slot = new,
             None => self.components.push(new),

@@ -1,4 +1,4 @@
-//! Keeps the index and the survey current. It starts with the first list or the first request.
+//! Keeps the index and the survey current. It starts with the first list, the first crate that advisories can concern, or the first request.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use cratekeeper_base::{on_own_thread, with_causes};
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{SbomObject, Visibility};
+use cratekeeper_domain::{Format, SbomObject, Visibility};
 use cratekeeper_downloads::UnknownUses;
 use cratekeeper_formats::sbom::Sbom;
 use futures::future::BoxFuture;
@@ -16,6 +16,7 @@ use tokio::task::{JoinError, yield_now};
 use tokio::time::{Instant, timeout};
 
 use super::SMALL_RELEASES_MAX;
+use super::crate_reader::CrateReader;
 use super::index::ListKey;
 use super::survey::{Comparisons, Survey, Usage, UsedPackage};
 use super::watch::Watch;
@@ -43,6 +44,11 @@ struct Rounds {
     /// The newest last.
     unread: Vec<(ListKey, SbomObject)>,
     retry_at: Option<Instant>,
+    crates: CrateReader,
+    /// The last round has read crates, and more are waiting.
+    has_more_crates: bool,
+    /// There is something to watch, even without requests.
+    has_lists: bool,
     usage: Usage,
     last_pass: Option<Pass>,
     comparisons: Comparisons,
@@ -64,14 +70,11 @@ struct Pass {
 pub fn keep_current(app: Arc<App>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut requests = app.audit.sboms.requested.subscribe();
-        while !app.audit.sboms.wants_pass.load(Ordering::Relaxed)
-            && !app.cluster.sboms_revision().is_ok_and(|it| it > 0)
-        {
-            let _idle = timeout(TICK, requests.changed()).await;
-        }
+        let watch = Watch::new(app.cluster.time_ms());
+        while !has_work(&app) && timeout(TICK, requests.changed()).await.is_err() {}
 
         let working = async move {
-            let mut rounds = Rounds::default();
+            let mut rounds = Rounds { watch, ..Rounds::default() };
             let mut has_failed = false;
             loop {
                 let requested = *requests.borrow_and_update();
@@ -89,7 +92,7 @@ pub fn keep_current(app: Arc<App>) -> BoxFuture<'static, ()> {
                     );
                 }
                 has_failed = outcome.is_err();
-                if has_failed || rounds.unread.is_empty() {
+                if has_failed || (rounds.unread.is_empty() && !rounds.has_more_crates) {
                     let _idle = timeout(TICK, requests.changed()).await;
                 }
             }
@@ -102,8 +105,14 @@ pub fn keep_current(app: Arc<App>) -> BoxFuture<'static, ()> {
     })
 }
 
+fn has_work(app: &App) -> bool {
+    app.audit.sboms.wants_pass.load(Ordering::Relaxed)
+        || app.cluster.sboms_revision().is_ok_and(|it| it > 0)
+        || (app.mirrors.osv.has_list(Format::Crate) && app.cluster.has_crates())
+}
+
 impl Rounds {
-    async fn run(&mut self, app: &App, is_requested: bool) -> anyhow::Result<()> {
+    async fn run(&mut self, app: &Arc<App>, is_requested: bool) -> anyhow::Result<()> {
         self.update_unread(app)?;
         self.read_lists(app).await;
         if self.unread.is_empty() {
@@ -112,7 +121,8 @@ impl Rounds {
 
         let is_wanted = app.audit.sboms.wants_pass.load(Ordering::Relaxed);
         let newest = *app.cluster.sequence().borrow();
-        if self.revision == 0 && !is_wanted && !is_requested {
+        self.read_crates(app).await?;
+        if !self.has_lists && !self.is_outdated && !is_wanted && !is_requested {
             return Ok(());
         }
         if self.is_pass_due(is_requested, is_wanted) {
@@ -131,9 +141,10 @@ impl Rounds {
         app.audit.sboms.followed.store(self.usage.sequence, Ordering::Release);
 
         // Reports about a part of the lists or releases would lack packages.
-        let is_complete = self.unread.is_empty() && !survey.basis.lacks_downloads;
+        let awaits_crates = self.has_more_crates && survey.has_unread_crates();
+        let is_complete = self.unread.is_empty() && !awaits_crates && !survey.basis.lacks_downloads;
         let may_report = is_complete && app.cluster.is_leader() && app.cluster.has_majority();
-        if may_report && self.revision > 0 && !self.is_reported {
+        if may_report && self.has_lists && !self.is_reported {
             self.watch.report(app, &survey).await?;
         }
         self.is_reported = may_report;
@@ -150,7 +161,7 @@ impl Rounds {
 
         let age = pass.ended_at.elapsed();
         let is_stale = age > INTERVAL || self.usage.basis.lacks_downloads;
-        (is_wanted || (self.revision > 0 && is_stale)) && age > pass.duration * PAUSE_FACTOR
+        (is_wanted || (self.has_lists && is_stale)) && age > pass.duration * PAUSE_FACTOR
     }
 
     fn current_survey(&mut self, app: &App) -> Result<Arc<Survey>, ReadError> {
@@ -189,6 +200,7 @@ impl Rounds {
         self.unread.sort_by_key(|(_, list)| list.object);
 
         self.revision = revision;
+        self.has_lists = true;
         self.retry_at = None;
         self.is_outdated = true;
         Ok(())
@@ -223,6 +235,15 @@ impl Rounds {
             );
             self.retry_at = Some(Instant::now() + INTERVAL);
         }
+    }
+
+    async fn read_crates(&mut self, app: &Arc<App>) -> anyhow::Result<()> {
+        let progress = self.crates.read_some(app).await?;
+        let closes_gaps = progress.has_crates && app.audit.sboms.survey.read().has_unread_crates();
+        self.is_outdated |= progress.has_lists || closes_gaps;
+        self.has_lists |= progress.has_lists;
+        self.has_more_crates = progress.has_crates && self.crates.is_busy();
+        Ok(())
     }
 
     /// A pass reads all packages, for their downloads and dependencies. Between passes, this reads only those that have changed.

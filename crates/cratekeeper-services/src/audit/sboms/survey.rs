@@ -1,10 +1,13 @@
 //! The findings and gaps of all releases in use at one moment, before dismissals and reading limits apply.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{AdvisoryVersion, ContentDigest, ImageName, PackageId, StreamId};
+use cratekeeper_domain::{
+    AdvisoryVersion, ContentDigest, Ecosystem, ImageName, PackageId, StreamId,
+};
+use cratekeeper_formats::krate::packaged_lock::PackagedLock;
 use cratekeeper_formats::sbom::Component;
 use tokio::task::yield_now;
 
@@ -16,11 +19,12 @@ use crate::audit::own::is_own;
 use crate::audit::problems::Examiner;
 use crate::audit::sboms::workers::Workers;
 use crate::audit::verdict::{Dependencies, hash};
-use crate::releases::in_use::{PackageUse, UsedRelease};
+use crate::releases::in_use::{PackageUse, Tarball, UsedRelease};
 use crate::releases::platforms::ResolvedRelease;
 
 const UNREAD: &str =
     "This node has not read an SBOM yet, or cannot read it. If this lasts, its log has the cause.";
+const UNREAD_CRATE: &str = "This node has not read the crate yet, or cannot read it. If this lasts, its log has the cause.";
 /// With this many new events, it is cheaper to examine all dependencies again.
 const FOLLOWED_MAX: usize = 1_000;
 
@@ -77,6 +81,8 @@ pub(super) struct Survey {
     pub(super) affected: Vec<Comparison>,
     /// The advisories that the lists need.
     pub(super) sections: BTreeMap<Section, SectionState>,
+    /// The ecosystems in the lists that a publisher or the worker has stored.
+    pub(super) stored_ecosystems: BTreeSet<Ecosystem>,
     /// Revision of the lists.
     pub(super) revision: u64,
     pub(super) basis: Basis,
@@ -102,6 +108,8 @@ pub(super) struct SurveyedRelease {
     pub(super) affected: Row,
     /// A sentence about its first gap.
     pub(super) gap: Option<String>,
+    /// Set if its list is the lock file in its tarball.
+    pub(super) tarball: Option<Tarball>,
 }
 
 #[derive(PartialEq, Eq)]
@@ -219,6 +227,31 @@ impl Usage {
     }
 }
 
+/// Returns the tarball of a crate, unless an upload replaces its lock file.
+fn tarball_to_audit(
+    app: &App,
+    id: &PackageId,
+    release: &UsedRelease,
+) -> Result<Option<Tarball>, ReadError> {
+    let Some(tarball) = release.tarball else { return Ok(None) };
+    Ok(app.cluster.sboms(id, &release.name)?.publisher.is_none().then_some(tarball))
+}
+
+/// Like [`Usage::lists_of`], for such a tarball.
+fn lists_in(index: &Index, tarball: Tarball) -> (Vec<&IndexedList>, Option<String>) {
+    match index.crates.get(&tarball.checksum) {
+        Some(PackagedLock::List(list)) => (vec![list], list.gaps.first().map(Gap::to_string)),
+        Some(other) => (Vec::new(), Gap::of_lock(other).map(|it| it.to_string())),
+        None => (Vec::new(), Some(UNREAD_CRATE.to_owned())),
+    }
+}
+
+impl SurveyedRelease {
+    pub(super) fn is_unread_crate(&self) -> bool {
+        self.gap.as_deref() == Some(UNREAD_CRATE)
+    }
+}
+
 impl SurveyedPackage {
     pub(super) fn default_release(&self) -> Option<&SurveyedRelease> {
         self.releases.iter().find(|it| it.is_default)
@@ -240,12 +273,21 @@ impl Survey {
     ) -> Result<Survey, ReadError> {
         let index = app.audit.sboms.index.read();
         let (mut packages, mut contents, mut sections) = (Vec::new(), Vec::new(), BTreeMap::new());
+        let mut stored_ecosystems = BTreeSet::new();
         let mut is_used = vec![false; index.end()];
         for (id, UsedPackage { position, used, dependencies }) in &usage.packages {
             let positions = (*position, app.cluster.position(&StreamId::Sbom(id.clone()))?);
             let mut releases = Vec::with_capacity(used.in_use.len());
             for (release, direct) in used.in_use.iter().zip(dependencies) {
-                let (lists, mut gap) = usage.lists_of(app, &index, id, release)?;
+                let tarball = tarball_to_audit(app, id, release)?;
+                let (lists, mut gap) = match tarball {
+                    Some(packaged) => lists_in(&index, packaged),
+                    None => usage.lists_of(app, &index, id, release)?,
+                };
+                if let (None, [list], Some(expected)) = (&gap, &lists[..], &direct.expected) {
+                    gap = index.gap_in(list, expected).map(|it| it.to_string());
+                }
+
                 lists
                     .iter()
                     .flat_map(|it| it.row.numbers())
@@ -253,6 +295,7 @@ impl Survey {
                 for &section in lists.iter().flat_map(|list| &list.sections) {
                     let state = sections.entry(section).or_insert_with(|| state_of(app, section));
                     gap = gap.or_else(|| state.gap.as_ref().map(Gap::to_string));
+                    stored_ecosystems.extend(tarball.is_none().then_some(section.0));
                 }
 
                 contents.push(lists);
@@ -263,6 +306,7 @@ impl Survey {
                     dependencies: Arc::clone(direct),
                     affected: Row::default(),
                     gap: gap.or_else(|| direct.gap.as_ref().map(Gap::to_string)),
+                    tarball,
                 });
             }
             let not_in_use = used.not_in_use;
@@ -288,7 +332,19 @@ impl Survey {
             release.affected = Row::new(found.map(|position| position as usize).collect());
         }
         let number = app.audit.sboms.survey.read().number + 1;
-        Ok(Survey { number, packages, affected, sections, revision, basis: usage.basis })
+        Ok(Survey {
+            number,
+            packages,
+            affected,
+            sections,
+            stored_ecosystems,
+            revision,
+            basis: usage.basis,
+        })
+    }
+
+    pub(super) fn has_unread_crates(&self) -> bool {
+        self.packages.iter().flat_map(|it| &it.releases).any(SurveyedRelease::is_unread_crate)
     }
 
     pub(super) fn has_current_advisories(&self, app: &App) -> bool {

@@ -65,6 +65,7 @@ impl Verdicts {
     pub async fn fresh(app: &Arc<App>, visibility: Visibility) -> Verdicts {
         let last = Verdicts::last(app, visibility);
         let (writes, sequence) = (app.cluster.package_writes(), *app.cluster.sequence().borrow());
+        app.audit.sboms.wait_for_crates(&app.cluster).await;
         app.audit.sboms.wants_pass.store(true, Ordering::Relaxed);
 
         let usual = app.audit.sboms.wait_max();
@@ -119,7 +120,8 @@ impl Verdicts {
         let found = self.package(id).and_then(|it| Some((it, it.releases.iter().find(is_meant)?)));
         let Some((package, release)) = found else { return Ok((ReleaseVerdict::Unchecked, false)) };
 
-        let is_current = !self.is_outdated && package.is_unchanged(&self.app)?;
+        let is_current =
+            !self.is_outdated && !release.is_unread_crate() && package.is_unchanged(&self.app)?;
         let has_gaps = release.gap.is_some() || !is_current;
         let listed =
             release.affected.numbers().flat_map(|place| &*self.survey.affected[place].findings);

@@ -8,13 +8,13 @@ use std::time::Duration;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::{REPORTED_ADVISORIES_MAX, REPORTED_PACKAGES_MAX};
 use cratekeeper_domain::{
-    Actor, AffectedPackage, AuditCommand, Ecosystem, FindingsReport, ReportSubject,
+    Actor, AffectedPackage, AuditCommand, Ecosystem, Feature, FindingsReport, ReportSubject,
     ReportedFindings, Severity,
 };
 use cratekeeper_formats::sbom::Component;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
-use super::survey::Survey;
+use super::survey::{Survey, SurveyedRelease};
 use crate::app::App;
 use crate::audit::dismissals::Dismissals;
 use crate::audit::findings::Finding;
@@ -23,6 +23,9 @@ use crate::audit::findings::Finding;
 const MESSAGES_MAX: usize = 20;
 const PERIOD: Duration = Duration::from_secs(60 * 60);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
+/// Record with the time since which this cluster watches the lock files in crates.
+const SINCE_RECORD: &str = "locks-watched-since";
+const RECORD_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Limits the messages while a worker lists many old images. A new leader reports immediately what the previous one has deferred.
 #[derive(Default)]
@@ -34,6 +37,9 @@ pub(super) struct Watch {
     deferred: HashSet<String>,
     /// Revisions of the advisories at the last report.
     revisions: BTreeMap<Ecosystem, u64>,
+    /// The start of this node, and the content of [`SINCE_RECORD`] once it is read.
+    started_at_ms: u64,
+    since_ms: Option<u64>,
 }
 
 /// A finding that is not reported yet. Lists of them are sorted by `position`.
@@ -53,7 +59,16 @@ struct Impact<'a> {
 }
 
 impl Watch {
+    pub(super) fn new(started_at_ms: u64) -> Watch {
+        Watch { started_at_ms, ..Watch::default() }
+    }
+
     pub(super) async fn report(&mut self, app: &App, survey: &Survey) -> anyhow::Result<()> {
+        if Feature::SBOMS.check(app.cluster.feature_level()?).is_err() {
+            return Ok(());
+        }
+
+        let since_ms = self.locks_watched_since_ms(app, survey).await;
         let known = app.cluster.reported_findings()?;
         let mut new = unreported(survey, &known);
         let sections = survey.sections.iter();
@@ -69,7 +84,7 @@ impl Watch {
             self.defer(&mut new, &revisions);
         }
 
-        for report in reports_about(app, survey, &new, &known, has_backlog)? {
+        for report in reports_about(app, survey, &new, &known, has_backlog, since_ms)? {
             let is_message = !report.packages.is_empty();
             let command = AuditCommand::ReportFindings(Box::new(report));
             app.cluster.execute_within(Actor::default(), command.into(), COMMAND_TIMEOUT).await?;
@@ -83,6 +98,16 @@ impl Watch {
         Ok(())
     }
 
+    /// While the store fails, the start of this node counts, which only delays messages.
+    async fn locks_watched_since_ms(&mut self, app: &App, survey: &Survey) -> u64 {
+        let mut releases = survey.packages.iter().flat_map(|it| &it.releases);
+        if self.since_ms.is_none() && releases.any(|it| it.tarball.is_some()) {
+            let reading = timeout(RECORD_TIMEOUT, read_or_record_since(app, self.started_at_ms));
+            self.since_ms = reading.await.ok().flatten();
+        }
+        self.since_ms.unwrap_or(self.started_at_ms)
+    }
+
     /// Removes the findings that can wait. Malware cannot, and neither can what may come from a new advisory.
     fn defer(&mut self, new: &mut Vec<NewFinding<'_>>, revisions: &BTreeMap<Ecosystem, u64>) {
         for candidate in new.iter().filter(|it| !it.finding.is_malware()) {
@@ -94,6 +119,17 @@ impl Watch {
         }
         new.retain(|it| !self.deferred.contains(it.advisory()));
     }
+}
+
+/// Returns `None` if the store fails.
+async fn read_or_record_since(app: &App, proposed_ms: u64) -> Option<u64> {
+    let records = app.store.sbom_records();
+    let stored = records.content(SINCE_RECORD).await.ok()?;
+    let recorded_ms = stored.and_then(|bytes| serde_json::from_slice(&bytes).ok());
+    if recorded_ms.is_none() {
+        records.put(SINCE_RECORD, proposed_ms.to_string().into()).await.ok()?;
+    }
+    recorded_ms.or(Some(proposed_ms))
 }
 
 fn unreported<'a>(survey: &'a Survey, known: &ReportedFindings) -> Vec<NewFinding<'a>> {
@@ -119,11 +155,13 @@ fn reports_about(
     new: &[NewFinding<'_>],
     known: &ReportedFindings,
     must_sum_up: bool,
+    since_ms: u64,
 ) -> Result<Vec<FindingsReport>, ReadError> {
     let read = survey.sections.iter().filter(|(_, state)| state.revision > 0);
-    let first_compared = &BTreeSet::from_iter(read.map(|(key, _)| key.0)) - &known.ecosystems;
+    let stored = read.map(|(key, _)| key.0).filter(|it| survey.stored_ecosystems.contains(it));
+    let first_compared = &BTreeSet::from_iter(stored) - &known.ecosystems;
 
-    let Impact { report, examples } = impact_of(app, survey, new)?;
+    let Impact { report, examples } = impact_of(app, survey, new, since_ms)?;
     let mut concerned = examples.values().filter_map(|it| it.component.ecosystem());
     let is_first = concerned.any(|ecosystem| first_compared.contains(&ecosystem));
 
@@ -143,7 +181,7 @@ fn reports_about(
             let same = Vec::from_iter(new.iter().copied().filter(|it| it.advisory() == *id));
             reports.push(FindingsReport {
                 subject: Some(example.subject()),
-                ..impact_of(app, survey, &same)?.report
+                ..impact_of(app, survey, &same, since_ms)?.report
             });
         }
     }
@@ -161,6 +199,7 @@ fn impact_of<'a>(
     app: &App,
     survey: &Survey,
     new: &[NewFinding<'a>],
+    since_ms: u64,
 ) -> Result<Impact<'a>, ReadError> {
     let mut packages = Vec::new();
     let mut examples = BTreeMap::new();
@@ -169,10 +208,15 @@ fn impact_of<'a>(
         let dismissals = Dismissals::of(&app.cluster, &package.id)?;
         let mut advisories = HashSet::new();
         let mut releases: u32 = 0;
-        for release in &package.releases {
+        let has_new = |it: &&SurveyedRelease| {
+            it.affected.numbers().any(|position| !at_position(new, position).is_empty())
+        };
+        for release in package.releases.iter().filter(has_new) {
+            let is_old = is_old_crate(app, release, since_ms)?;
             let mut is_affected = false;
             for &found in release.affected.numbers().flat_map(|it| at_position(new, it)) {
-                if dismissals.covering(found.finding).is_some() {
+                let is_news = !is_old || found.finding.is_malware();
+                if !is_news || dismissals.covering(found.finding).is_some() {
                     continue;
                 }
                 is_affected = true;
@@ -201,6 +245,17 @@ fn impact_of<'a>(
         ..FindingsReport::default()
     };
     Ok(Impact { report, examples })
+}
+
+/// Of such a crate, only malware is reported. Otherwise, an upgrade or an import would announce the flaws of years as news.
+fn is_old_crate(app: &App, release: &SurveyedRelease, since_ms: u64) -> Result<bool, ReadError> {
+    let Some(tarball) = release.tarball else { return Ok(false) };
+    if tarball.published_at_ms < since_ms {
+        return Ok(true);
+    }
+    // An import announces no version, whatever time the other registry has reported.
+    let published = app.cluster.event(tarball.sequence)?;
+    Ok(published.is_some_and(|it| it.event.version_change().is_none()))
 }
 
 fn at_position<'s, 'a>(new: &'s [NewFinding<'a>], position: usize) -> &'s [NewFinding<'a>] {

@@ -4,14 +4,13 @@ use std::collections::HashMap;
 
 use anyhow::Context;
 use bytes::Bytes;
-use cratekeeper_domain::{Checksum, PackageFile, PackageId, PackageVersion};
+use cratekeeper_domain::{Checksum, PackageId, PackageVersion};
 use cratekeeper_formats::requirements::{Extract, ExtractBuilder, Outline, Statements};
-use cratekeeper_store::spool::{Spool, SpooledFile};
-use futures::TryStreamExt;
 use futures::future::{BoxFuture, try_join_all};
 use parking_lot::Mutex;
 
 use crate::app::App;
+use crate::releases::spooling::spool_file;
 
 /// Memory for encoded extracts. A million versions usually need less.
 const MEMORY_BYTES_MAX: usize = 24 << 20;
@@ -115,22 +114,14 @@ async fn read(
     let facts = Vec::from_iter(uploads.values().map(Vec::as_slice));
     let (mut statements, files) = Statements::begin(id.format(), version, known, &facts);
 
-    for file in &files {
+    for &file in &files {
         let failure = || format!("cannot read `{}` of `{id}` {version}", file.name);
-        let spooled = Box::pin(fetch(app, file)).await.with_context(failure)?;
+        let spooled = spool_file(&app.store, &app.settings.spool_dir, file.into())
+            .await
+            .with_context(failure)?;
         let mut reader = spooled.open().with_context(failure)?;
         statements.read(id.format(), file, &mut reader);
         reader.failed().map_or(Ok(()), Err).with_context(failure)?;
     }
     Ok((statements, !files.is_empty()))
-}
-
-/// Reads a file past the disk cache. That is not a download, so it does not count as a use.
-async fn fetch(app: &App, file: &PackageFile) -> anyhow::Result<SpooledFile> {
-    let mut spool = Spool::new(&app.settings.spool_dir);
-    let mut pieces = app.store.read_file(file.into()).await?;
-    while let Some(piece) = pieces.try_next().await? {
-        spool.write_shared(piece).await?;
-    }
-    Ok(spool.finish().await?)
 }
