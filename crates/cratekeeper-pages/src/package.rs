@@ -27,7 +27,7 @@ pub use head::{PackageHead, ShownVersion};
 pub use history::{EventRow, PackageHistoryPage};
 pub use image::ImageAbout;
 pub use overview::{FileAbout, OverviewPage, Specifics};
-pub(crate) use overview::{fact, link_fact, onward};
+pub(crate) use overview::{essentials, fact, link_fact, onward};
 pub use retention::{RuleRemoval, StorageNotices};
 pub use storage::{PackageStoragePage, ReleaseList, ReleaseRow, ReleaseStatus};
 pub(crate) use tab::PackageTab;

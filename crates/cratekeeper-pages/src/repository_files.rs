@@ -1,38 +1,66 @@
-//! Files of a repository that a package does not contain. Readmes link to them, because authors write them for the repository.
+//! Finds the files to which a readme links. Authors write it for their repository, of which the package contains only a part.
 
 use std::collections::BTreeSet;
 
 use ammonia::Url;
+use cratekeeper_formats::contents::readme::LinkBase;
 
 use crate::addresses::encode;
 
-/// Where the website of a repository shows its files.
+/// Stands for the top of the repository while links are resolved, so that none leads above it.
+const TOP: &str = "https://repository.invalid/";
+/// Maximum length of the repository's address, a revision or a folder. Every link repeats them.
+const PART_BYTES_MAX: usize = 200;
+
+/// The files of a package, and their place in its repository.
 #[derive(Debug)]
 pub struct RepositoryFiles {
-    /// Ends with a slash, like `folder`.
-    root: Url,
-    /// That of the package.
+    /// Address below which a website shows the repository's files, if that is known. Ends with a slash, like `folder`.
+    website: Option<Url>,
+    /// That of the package, below [`TOP`].
     folder: Url,
+    /// Path of the readme in the package.
+    readme: String,
+    /// Where the readme was copied from, below [`TOP`].
+    original: Option<Url>,
     /// Paths of the files in the package.
     packed: BTreeSet<String>,
 }
 
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Location {
+    /// An encoded path in the package.
+    Package(String),
+    /// An address on the repository's website.
+    Website(String),
+}
+
 impl RepositoryFiles {
-    /// `repository` is its address as the package names it. Without `revision`, uses the default branch. Returns `None` if it is not known at which
-    /// addresses the website shows files.
-    pub fn new(
-        repository: &str,
-        revision: Option<&str>,
-        folder: Option<&str>,
-        packed: BTreeSet<String>,
-    ) -> Option<RepositoryFiles> {
-        let (root, named_folder) = addresses(repository, revision.unwrap_or("HEAD"))?;
-        let folder = folder.unwrap_or(&named_folder).trim_matches('/');
-        let folder = match folder {
-            "" | "." => root.clone(),
-            folder => root.join(&format!("./{}/", encode(folder))).ok()?,
+    /// `repository` is its address as the package names it. Without a revision, links lead to the default branch.
+    pub fn new(repository: Option<&str>, readme: &str, base: LinkBase) -> Option<RepositoryFiles> {
+        let [repository, revision, known_folder, original] = [
+            repository,
+            base.revision.as_deref(),
+            base.folder.as_deref(),
+            base.original.as_deref(),
+        ]
+        .map(|part| part.filter(|it| it.len() <= PART_BYTES_MAX));
+        let (website, named_folder) =
+            repository.and_then(|it| addresses(it, revision.unwrap_or("HEAD"))).unzip();
+
+        let path = known_folder.or(named_folder.as_deref()).unwrap_or_default();
+        let folder = match path.trim_matches('/') {
+            "" => Url::parse(TOP).ok()?,
+            path => Url::parse(&format!("{TOP}{}/", encode(path))).ok()?,
         };
-        Some(RepositoryFiles { root, folder, packed })
+        let original = original.and_then(|link| folder.join(&encode(link)).ok());
+        Some(RepositoryFiles {
+            website,
+            folder,
+            readme: readme.to_owned(),
+            original,
+            packed: base.paths,
+        })
     }
 
     /// Returns whether the package has a file or folder at this encoded path.
@@ -44,48 +72,60 @@ impl RepositoryFiles {
         plain.is_empty() || is_folder || self.packed.contains(&plain)
     }
 
-    /// Returns the address of what a readme names `target`. Returns `None` if the package contains it. `path` is where that would be, and `readme` where
-    /// the readme is. Both are encoded.
-    pub(crate) fn outside(&self, path: &str, readme: &str, target: &str) -> Option<String> {
-        let joined = match target.strip_prefix('/') {
-            Some(target) => self.root.join(&format!("./{target}")),
-            None => {
-                let readme = self.folder.join(&format!("./{readme}")).ok()?;
-                readme.join(target)
-            }
+    /// Finds the target of a relative link in the package's file with the encoded path `document`.
+    pub(crate) fn locate(&self, document: &str, target: &str) -> Option<Location> {
+        let origin = match &self.original {
+            Some(original) if decoded(document) == self.readme => original.clone(),
+            _ => self.folder.join(&format!("./{document}")).ok()?,
         };
-        let url = String::from(joined.ok()?);
-        // `../../README.md` is another file than the one with this name in the package.
-        let is_packed = url.starts_with(self.folder.as_str()) && self.is_packed(path);
-        (url.starts_with(self.root.as_str()) && !is_packed).then_some(url)
+        let url = origin.join(target).ok()?;
+        if url.path() == origin.path() {
+            return Some(Location::Package(document.to_owned()));
+        }
+
+        let whole = decoded(url.path()) + "/";
+        let inside = whole.strip_prefix(&decoded(self.folder.path()));
+        if let Some(path) = inside.map(|it| encode(it.trim_matches('/')))
+            && self.is_packed(&path)
+        {
+            return Some(Location::Package(path));
+        }
+
+        let (website, rest) = (self.website.as_ref()?, url.as_str().strip_prefix(TOP)?);
+        Some(Location::Website(format!("{website}{rest}")))
     }
 }
 
 /// Returns the address below which the website shows files, and the folder in `repository`, as in `…/tree/main/crates/kit`.
 fn addresses(repository: &str, revision: &str) -> Option<(Url, String)> {
     let url = Url::parse(repository).ok()?;
-    let host = url.host_str().filter(|_| url.scheme().starts_with("http"))?;
-    let parts = url.path_segments()?.filter(|part| !part.is_empty());
-    let parts: Vec<&str> = parts.collect();
-    let (project, files, rest) = if host.contains("gitlab") {
-        let end = parts.iter().position(|part| *part == "-");
-        let (project, rest) = parts.split_at(end.unwrap_or(parts.len()));
-        (project, "-/blob", rest.get(1..).unwrap_or_default())
-    } else {
-        let files = match host {
-            "bitbucket.org" => "src",
-            _ if host.contains("github") => "blob",
-            _ => return None,
-        };
-        let (project, rest) = parts.split_at_checked(2)?;
-        (project, files, rest)
+    let host = url.host_str().filter(|_| matches!(url.scheme(), "http" | "https"))?;
+    let parts = Vec::from_iter(url.path_segments()?.filter(|part| !part.is_empty()));
+
+    let is_called = |names: &[&str]| names.iter().any(|name| host.contains(name));
+    let (files, ends): (&str, &[&str]) = match parts[..] {
+        _ if is_called(&["gitlab"]) || parts.contains(&"-") => ("-/blob", &["-", "tree", "blob"]),
+        // Azure DevOps and Bitbucket Data Center have the revision in the query.
+        [.., "_git", _] | ["projects" | "users", _, "repos", ..] | ["scm", _, _] => return None,
+        _ if is_called(&["bitbucket.org"]) => ("src", &["src"]),
+        _ if is_called(&["gitea", "forgejo", "codeberg"]) => ("src/commit", &["src"]),
+        // A company's host rarely names its software. GitLab and Gitea also accept GitHub's addresses.
+        _ => ("blob", &["tree", "blob", "src"]),
     };
-    let project = project.join("/");
-    let project = project.strip_suffix(".git").unwrap_or(&project);
-    // A kind of page, and a branch.
-    let folder = rest.get(2..).unwrap_or_default().join("/");
-    let root = url.join(&format!("/{project}/{files}/{revision}/")).ok()?;
-    (!project.is_empty()).then_some((root, folder))
+
+    // GitLab's groups can be nested.
+    let subgroups = parts.get(2..)?.iter().take_while(|part| !ends.contains(part)).count();
+    let (project, page) = parts.split_at(if is_called(&["github"]) { 2 } else { 2 + subgroups });
+    let folder = match page {
+        ["-", _, _, folder @ ..]
+        | ["src", "branch" | "tag" | "commit", _, folder @ ..]
+        | [_, _, folder @ ..] => decoded(&folder.join("/")),
+        _ => String::new(),
+    };
+
+    let name = project.join("/");
+    let path = format!("/{}/{files}/{}/", name.trim_end_matches(".git"), encode(revision));
+    Some((url.join(&path).ok()?, folder))
 }
 
 fn decoded(path: &str) -> String {
@@ -111,34 +151,39 @@ fn decoded(path: &str) -> String {
 mod tests {
     use super::*;
 
-    fn files(repository: &str, folder: Option<&str>) -> Option<RepositoryFiles> {
-        let packed = ["README.md", "docs/a b.md", "docs-old"].map(str::to_owned);
-        RepositoryFiles::new(repository, None, folder, packed.into())
+    fn files(repository: &str, folder: Option<&str>, original: Option<&str>) -> RepositoryFiles {
+        let base = LinkBase {
+            paths: ["README.md", "docs/a b.md", "docs-old"].map(str::to_owned).into(),
+            revision: None,
+            folder: folder.map(str::to_owned),
+            original: original.map(str::to_owned),
+        };
+        RepositoryFiles::new(Some(repository), "README.md", base).expect("a valid folder")
     }
 
     #[test]
-    fn links_to_files_outside_of_the_package_lead_to_the_repository() {
-        let files = files("https://github.com/acme/ui", Some("packages/ui")).expect("known");
-        let outside = |path: &str, target: &str| files.outside(path, "docs/README.md", target);
-        for packed in ["", "README.md", "docs", "docs/a%20b.md"] {
-            assert_eq!(outside(packed, packed), None, "{packed}");
-        }
-        let at = "https://github.com/acme/ui/blob/HEAD";
-        for (target, expected) in [
-            ("../CONTRIBUTING.md#a", "packages/ui/CONTRIBUTING.md#a"),
-            ("../../../LICENSE", "LICENSE"),
-            ("more.md", "packages/ui/docs/more.md"),
-            ("/docs/more.md", "docs/more.md"),
-            ("/javascript:alert(1)", "javascript:alert(1)"),
+    fn links_lead_to_the_package_or_else_to_the_repository() {
+        let files = files("https://github.com/acme/ui", Some("packages/ui"), Some("../README.md"));
+        let inside = |path: &str| Location::Package(path.to_owned());
+        let outside =
+            |path: &str| Location::Website(format!("https://github.com/acme/ui/blob/HEAD/{path}"));
+
+        for (document, target, expected) in [
+            ("docs/README.md", "..", inside("")),
+            ("docs/README.md", ".", inside("docs")),
+            ("docs/README.md", "a%20b.md", inside("docs/a%20b.md")),
+            ("docs/README.md", "/packages/ui/docs-old", inside("docs-old")),
+            ("docs/README.md", "../NEWS.md#a", outside("packages/ui/NEWS.md#a")),
+            ("docs/README.md", "../../../README.md", outside("README.md")),
+            ("docs/README.md", "../../../../../../x", outside("x")),
+            ("docs/README.md", "/javascript:alert(1)", outside("javascript:alert(1)")),
+            ("README.md", "#usage", inside("README.md")),
+            ("README.md", "ui/docs", inside("docs")),
+            ("README.md", "docs", outside("packages/docs")),
         ] {
-            let found = outside("missing", target);
-            assert_eq!(found, Some(format!("{at}/{expected}")), "{target}");
+            assert_eq!(files.locate(document, target), Some(expected), "{target}");
         }
-        let above = outside("README.md", "../../../README.md");
-        assert_eq!(above, Some(format!("{at}/README.md")));
-        for other in ["../../../../../../x", "javascript:alert(1)"] {
-            assert_eq!(outside("missing", other), None, "{other}");
-        }
+        assert_eq!(files.locate("README.md", "javascript:alert(1)"), None);
     }
 
     #[test]
@@ -158,12 +203,19 @@ mod tests {
                 "https://gitlab.com/acme/ui/-/blob/HEAD/kit/x",
             ),
             ("https://bitbucket.org/acme/ui", "https://bitbucket.org/acme/ui/src/HEAD/x"),
+            ("https://codeberg.org/acme/ui", "https://codeberg.org/acme/ui/src/commit/HEAD/x"),
+            ("https://git.test:8443/a/b/ui.git", "https://git.test:8443/a/b/ui/blob/HEAD/x"),
+            ("https://git.test/a/ui/-/tree/main/kit", "https://git.test/a/ui/-/blob/HEAD/kit/x"),
+            ("https://git.test/a/ui/src/branch/main/kit", "https://git.test/a/ui/blob/HEAD/kit/x"),
         ] {
-            let found = files(repository, None).and_then(|it| it.outside("x", "README.md", "x"));
-            assert_eq!(found.as_deref(), Some(expected), "{repository}");
+            let found = files(repository, None, None).locate("README.md", "x");
+            assert_eq!(found, Some(Location::Website(expected.to_owned())));
         }
-        for unknown in ["https://git.example.com/acme/ui", "https://github.com/acme", "ui", ""] {
-            assert!(files(unknown, None).is_none(), "{unknown}");
+
+        let long = format!("https://git.test/a/{}", "b".repeat(PART_BYTES_MAX));
+        for unknown in ["https://dev.azure.com/a/b/_git/ui", "https://github.com/acme", "ui", &long]
+        {
+            assert_eq!(files(unknown, None, None).locate("README.md", "x"), None, "{unknown}");
         }
     }
 }

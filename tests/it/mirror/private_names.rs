@@ -198,6 +198,7 @@ async fn public_pages_do_not_lead_to_private_copies(
 ) {
     let copy = Package::new("secret-copy", "1.0.0")
         .package_lines("readme = \"README.md\"")
+        .file("MORE.md", b"")
         .file("README.md", b"[more](MORE.md)");
     upstream.add(&copy);
     let path = mirrored_crate_path("secret-copy", "1.0.0");

@@ -1,6 +1,12 @@
 //! Readmes, licenses and links of packages on their pages, and the files to which readmes link.
 
-use cratekeeper_tests::{Answer, Cluster, NpmPackage, Visitor, Wheel, serving_all_formats};
+use std::fs;
+
+use cratekeeper_tests::{
+    Answer, Cargo, Cli, Cluster, NpmPackage, Setup, Visitor, Wheel, require_tools,
+    serving_all_formats,
+};
+use insta::assert_snapshot;
 use reqwest::Method;
 use serde_json::json;
 
@@ -82,4 +88,68 @@ async fn pages_of_packages_show_their_readme() {
         assert!(page.contains("The readme was removed"), "{page}");
         assert!(!page.contains("Buttons</h2>") && !page.contains("Fast"));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn readmes_of_a_workspace_link_to_the_companys_repository() {
+    if !require_tools(&["git"]) {
+        return;
+    }
+    let cluster = Setup::nodes(1).start().await;
+    let index = format!("sparse+{}/index/", cluster.public_url);
+    let cargo = Cargo::new(&cluster.scratch, "alice", &index, &cluster.admin_token);
+    let commit = publish_workspace(&cargo).await;
+
+    let mut links = Vec::new();
+    for name in ["own", "above", "inherited", "nowhere"] {
+        let page = Visitor::new(&cluster.public_url).get(&format!("/crates/{name}")).await.text();
+        let tags = page.split("Link: ").skip(1).filter_map(|rest| rest.split_inclusive('>').next());
+        links.extend(tags.map(|tag| format!("{name}: {tag}")));
+    }
+    let shown =
+        links.join("\n").replace(&commit, "COMMIT").replace(r#" rel="nofollow noopener""#, "");
+    assert_snapshot!(shown, @r#"
+    own: <a href="https://git.example.com/rust/shop/kit/blob/COMMIT/UPGRADE.md">
+    own: <a href="https://git.example.com/rust/shop/kit/blob/COMMIT/GUIDE.md#use">
+    own: <a class="badge" href="https://git.example.com/rust/shop/kit/blob/COMMIT/logo.png">
+    above: <a href="https://git.example.com/rust/shop/kit/blob/COMMIT/Cargo.toml">
+    above: <a href="/crates/above/1.0.0/code/src/lib.rs">
+    inherited: <a href="https://git.example.com/rust/shop/kit/blob/COMMIT/Cargo.toml">
+    inherited: <a href="https://git.example.com/rust/shop/kit/blob/COMMIT/above/src/lib.rs">
+    nowhere: <a>
+    nowhere: <span class="badge">
+    "#);
+}
+
+/// Returns the published commit.
+async fn publish_workspace(cargo: &Cargo) -> String {
+    let root = cargo.place("kit");
+    let write = |path: &str, text: &str| fs::write(root.join(path), text).expect("it is writable");
+    for (name, lines) in [
+        ("own", "repository.workspace = true"),
+        ("above", "repository.workspace = true\nreadme = '../README.md'"),
+        ("inherited", "repository.workspace = true\nreadme.workspace = true"),
+        ("nowhere", ""),
+    ] {
+        cargo.library(&format!("kit/{name}"), "1.0.0", "");
+        write(
+            &format!("{name}/Cargo.toml"),
+            &format!("[package]\nname = '{name}'\nversion = '1.0.0'\n{lines}"),
+        );
+    }
+    write(
+        "Cargo.toml",
+        "[workspace]\nmembers = ['own', 'above', 'inherited', 'nowhere']\n\
+         package = { readme = 'README.md', repository = 'https://git.example.com/rust/shop/kit.git' }",
+    );
+    write("README.md", "Link: [a](Cargo.toml) Link: [b](above/src/lib.rs)");
+    write("own/CHANGELOG.md", "## 1.0.0\n\nLink: [a](../UPGRADE.md)");
+    for path in ["own/README.md", "nowhere/README.md"] {
+        write(path, "Link: [a](../GUIDE.md#use) Link: ![b](../logo.png)");
+    }
+
+    let script = "git init -q && git add . && git -c user.name=a -c user.email=a@example.com commit -qm a && git rev-parse HEAD";
+    let commit = Cli::of("sh").with_cargo(cargo).args(["-c", script]).current_dir(&root).ok().await;
+    cargo.ok(&root, &["publish", "--workspace", "--no-verify", "--registry", "mine"]).await;
+    commit.trim().to_owned()
 }

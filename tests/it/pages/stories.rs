@@ -2,7 +2,7 @@
 
 use cratekeeper_tests::{
     Browser, Client, Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, PUBLISHER_SCOPES,
-    Wheel, mirroring_npm, npm_tarball_path, wait_until,
+    Package, Wheel, mirroring_npm, npm_tarball_path, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -70,6 +70,26 @@ async fn everyday_jobs_take_at_most_two_clicks() {
                 play(&browser, &cluster, story, width).await;
             }
         }
+    }
+    essentials_of_a_crate_need_no_scrolling(&browser, &cluster).await;
+}
+
+async fn essentials_of_a_crate_need_no_scrolling(browser: &Browser, cluster: &Cluster) {
+    let krate = Package::new("anvils", "1.0.0")
+        .package_lines("rust-version = '1.85'\nrepository = 'https://git.example.com/forge/anvils'")
+        .file("README.md", "Heavy.\n\n".repeat(50).as_bytes());
+    cluster.admin().publish(&krate).await.expect_success();
+
+    browser.allow_scripts(true).await;
+    browser.open(&format!("{}/crates/anvils", cluster.public_url)).await;
+    let visible = "return [...document.querySelectorAll('dt')].filter((it) => it.getBoundingClientRect().bottom < 600).map((it) => it.textContent).slice(0, 3)";
+    for (_, width) in SCREENS {
+        browser.resize(width, 800).await;
+        assert_eq!(
+            browser.run(visible).await,
+            json!(["License", "Needs", "Repository"]),
+            "{width}"
+        );
     }
 }
 

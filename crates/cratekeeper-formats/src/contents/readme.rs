@@ -41,6 +41,8 @@ pub struct LinkBase {
     pub revision: Option<String>,
     /// Folder of the package in the repository.
     pub folder: Option<String>,
+    /// Link from that folder to the original of a readme that was copied into the package, such as `../README.md`.
+    pub original: Option<String>,
 }
 
 impl RawReadme {

@@ -8,7 +8,7 @@ use cratekeeper_domain::CrateName;
 use cratekeeper_domain::limits::MANIFEST_BYTES_MAX;
 use serde::Deserialize;
 
-use super::manifest::Manifest;
+use super::manifest::{Manifest, shared_readme};
 use crate::about::About;
 use crate::contents::Collector;
 use crate::contents::readme::{LinkBase, RawReadme, Summary, read_readme};
@@ -29,6 +29,7 @@ pub struct Inspection {
     paths: BTreeSet<String>,
     /// The commit from which the crate was published.
     commit: Commit,
+    shared_readme: Option<String>,
 }
 
 /// What cargo writes to `.cargo_vcs_info.json`.
@@ -57,6 +58,7 @@ impl Inspection {
             programs: BTreeSet::new(),
             paths: BTreeSet::new(),
             commit: Commit::default(),
+            shared_readme: None,
         }
     }
 
@@ -93,6 +95,10 @@ impl Collector for Inspection {
             let mut text = String::new();
             content.take(MANIFEST_BYTES_MAX).read_to_string(&mut text)?;
             self.manifest = Some(Manifest::parse(&text));
+        } else if path == "Cargo.toml.orig" {
+            let mut bytes = Vec::new();
+            content.take(MANIFEST_BYTES_MAX).read_to_end(&mut bytes)?;
+            self.shared_readme = shared_readme(&String::from_utf8_lossy(&bytes));
         } else if path == ".cargo_vcs_info.json" {
             let content = content.take(MANIFEST_BYTES_MAX);
             self.commit = serde_json::from_reader(content).unwrap_or_default();
@@ -113,6 +119,7 @@ impl Collector for Inspection {
             // Without the commit, its folder is unknown, too.
             folder: git.sha1.is_some().then_some(path_in_vcs),
             revision: git.sha1,
+            original: self.shared_readme,
             paths: self.paths,
         };
         let mut readmes = manifest.readmes.iter();

@@ -48,3 +48,14 @@ impl Manifest {
         }
     }
 }
+
+/// Returns a link to the readme that the author's manifest names outside of the crate. cargo copies such a file, and changes its path.
+pub(super) fn shared_readme(original: &str) -> Option<String> {
+    let manifest: Table = original.parse().ok()?;
+    match manifest.get("package")?.get("readme")? {
+        Value::String(path) if path.contains("..") => Some(path.replace('\\', "/")),
+        // `readme.workspace = true`. No packed file names the workspace's folder, which is usually the top of the repository.
+        Value::Table(_) => Some("/README.md".to_owned()),
+        _ => None,
+    }
+}

@@ -47,11 +47,9 @@ impl CrateAbout {
         setup.install(frame, &install)
     }
 
-    pub(crate) fn facts(&self, frame: &Frame<'_>, head: &PackageHead) -> Markup {
+    pub(crate) fn essentials(&self, head: &PackageHead) -> Markup {
         let facts = &self.facts;
         let rust = facts.rust_version.as_ref().map(|it| format!("Rust {it}"));
-        let keywords = facts.keywords.iter().take(KEYWORDS_MAX);
-        let keywords = keywords.filter(|keyword| keyword.len() <= NAME_BYTES_MAX);
         html! {
             @if let (None, Some(path)) = (&facts.license, &facts.license_file) {
                 div {
@@ -60,6 +58,14 @@ impl CrateAbout {
                 }
             }
             (fact("Needs", rust.as_deref()))
+        }
+    }
+
+    pub(crate) fn facts(&self, frame: &Frame<'_>, head: &PackageHead) -> Markup {
+        let facts = &self.facts;
+        let keywords = facts.keywords.iter().take(KEYWORDS_MAX);
+        let keywords = keywords.filter(|keyword| keyword.len() <= NAME_BYTES_MAX);
+        html! {
             (fact("Size", Some(&format_size(self.tarball_bytes))))
             (fact("Categories", Some(&facts.categories.join(", "))))
             @if !facts.keywords.is_empty() {

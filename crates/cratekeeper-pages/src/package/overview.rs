@@ -59,6 +59,7 @@ pub struct FileAbout {
 impl OverviewPage {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let body = html! {
+            (self.essentials())
             // This is the order on phones. Maven has no readme, and its XML needs the wide column.
             div.overview.wide-install[self.head.id.format() == Format::Maven] {
                 (self.install(frame))
@@ -180,21 +181,30 @@ impl OverviewPage {
         }
     }
 
+    fn essentials(&self) -> Markup {
+        essentials(&html! {
+            (fact("License", self.license.as_deref()))
+            @match &self.specifics {
+                Specifics::Crate(krate) => { (krate.essentials(&self.head)) }
+                Specifics::Image(_) => {}
+                Specifics::File(file) => { (fact("Needs", file.language.as_deref())) }
+            }
+            @for (name, address) in self.links.iter().filter(|(name, _)| *name == "Repository") { (link_fact(name, address)) }
+        })
+    }
+
     fn facts(&self, frame: &Frame<'_>) -> Markup {
-        let links = self.links.iter();
-        let button = self.head.documentation.as_ref();
-        let links = links.filter(|(name, it)| *name != "Documentation" || Some(it) != button);
+        let links = self.links.iter().filter(|(name, address)| match *name {
+            "Documentation" => Some(address) != self.head.documentation.as_ref(),
+            name => name != "Repository",
+        });
         html! {
             (self.downloads.render())
-            (fact("License", self.license.as_deref()))
             @for (name, address) in links { (link_fact(name, address)) }
             @match &self.specifics {
                 Specifics::Crate(krate) => { (krate.facts(frame, &self.head)) }
                 Specifics::Image(image) => { (image.facts(frame.now_ms)) }
-                Specifics::File(file) => {
-                    (fact("Needs", file.language.as_deref()))
-                    (fact("Size", file.bytes.map(format_size).as_deref()))
-                }
+                Specifics::File(file) => { (fact("Size", file.bytes.map(format_size).as_deref())) }
             }
             (fact("Size of all versions", self.total_bytes.map(format_size).as_deref()))
         }
@@ -229,6 +239,11 @@ impl OverviewPage {
             }
         }
     }
+}
+
+/// Returns the facts that visitors look for first. They stand above all cards, which can have any height.
+pub(crate) fn essentials(facts: &Markup) -> Markup {
+    html! { @if !facts.0.is_empty() { dl.essentials { (facts) } } }
 }
 
 /// Returns a line of the facts. It is empty if there is no value.
@@ -289,14 +304,14 @@ mod tests {
         let text = page("npm:@acme/ui", Mark::Usable).render(&Frame::EXAMPLE);
         let mut rest = text.as_str();
         for part in [
+            "<dt>License</dt><dd>MIT</dd>",
+            "<dd>Node.js &gt;=20</dd>",
+            r#"rel="nofollow noopener">git.example.com/ui</a>"#,
             "npm install @acme/ui",
             "Compare with 1.1.0",
             "Use <em>it</em></h2>",
             "<h2>Ask ",
             "12,040 in 90 days",
-            "<dt>License</dt><dd>MIT</dd>",
-            r#"rel="nofollow noopener">git.example.com/ui</a>"#,
-            "<dd>Node.js &gt;=20</dd>",
             "<dd>12 KiB</dd>",
             "<dt>Size of all versions</dt><dd>3 MiB</dd>",
         ] {

@@ -4,7 +4,7 @@ use maud::{Markup, PreEscaped, html};
 
 use super::head::MirroredHead;
 use super::{MirroredAnswer, MirroredId, MirroredRow, MirroredUsers, versions};
-use crate::package::{fact, link_fact, onward};
+use crate::package::{essentials, fact, link_fact, onward};
 use crate::package_list::cut;
 use crate::setup::Install;
 use crate::{Frame, Readme, Setup};
@@ -55,6 +55,7 @@ impl MirroredOverview<'_> {
             @if let Some(unknown) = &self.unknown {
                 p.notice.warn { "There is no version “" (cut(unknown, TEXT_BYTES_MAX)) "” of " (head.name) "." }
             }
+            (self.essentials(head))
             div.overview {
                 @if installs_first { (self.install(head, frame)) }
                 div.pile.story {
@@ -110,20 +111,25 @@ impl MirroredOverview<'_> {
         self.setup.install(frame, &install)
     }
 
+    fn essentials(&self, head: &MirroredHead) -> Markup {
+        let license = head.shown.as_ref().and_then(|it| it.license.as_deref());
+        essentials(&html! {
+            (fact("License", license.map(|it| cut(it, TEXT_BYTES_MAX)).as_deref()))
+            (link("Repository", self.package.as_ref().and_then(|it| it.repository.map(str::to_owned))))
+        })
+    }
+
     fn facts(&self, head: &MirroredHead) -> Markup {
         let package = self.package.as_ref();
         let on_crates_io =
             |page: &str| self.is_on_crates_io.then(|| format!("{page}/{}", head.name));
         let documentation = package.and_then(|it| it.documentation.map(str::to_owned));
-        let license = head.shown.as_ref().and_then(|it| it.license.as_deref());
         let is_shown = |digest: &str| head.shown.as_ref().is_some_and(|it| it.version == digest);
         let of_shown = self.tags.iter().filter(|(_, digest)| is_shown(digest));
         let tags = Vec::from_iter(of_shown.map(|(tag, _)| tag.as_str())).join(", ");
         let facts = html! {
             (fact("Tags", Some(cut(&tags, TEXT_BYTES_MAX)).filter(|it| !it.is_empty()).as_deref()))
-            (fact("License", license.map(|it| cut(it, TEXT_BYTES_MAX)).as_deref()))
             (link("Documentation", documentation.or_else(|| on_crates_io("https://docs.rs"))))
-            (link("Repository", package.and_then(|it| it.repository.map(str::to_owned))))
             (link("Public page", on_crates_io("https://crates.io/crates")))
         };
         html! { @if !facts.0.is_empty() { section.card { h2.hidden { "Facts" } dl.facts.pairs { (facts) } } } }

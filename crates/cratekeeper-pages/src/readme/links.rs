@@ -1,4 +1,4 @@
-//! Links and images of a readme. Relative ones lead to the files of the same version.
+//! Links and images of a readme. Relative ones lead to the files of the same version, or else to its repository.
 
 use std::borrow::Cow;
 
@@ -7,6 +7,7 @@ use ammonia::Url;
 use crate::VersionUrl;
 use crate::addresses::encode;
 use crate::readme::is_markdown;
+use crate::repository_files::Location;
 
 /// Every ID of a readme starts with this, so that it cannot be one of the page's own.
 pub(super) const ID_PREFIX: &str = "readme-";
@@ -50,18 +51,20 @@ impl Links {
         if url.host_str() != Some(PACKAGE) {
             return Some(url.into());
         }
-        if let Some(outside) = self.outside(&url, target) {
-            return Some(outside);
-        }
+
+        let file = match self.locate(target).or_else(|| self.packed_copy(&url))? {
+            Location::Package(file) => file,
+            Location::Website(address) => return Some(address),
+        };
         let fragment = url.fragment().unwrap_or_default();
-        Some(match (url.path() == readme.path(), fragment) {
+        Some(match (file == path(readme), fragment) {
             (true, "") => "#".to_owned(),
             (true, id) => format!("#{}", with_prefix(id)),
-            (false, "") => self.version.as_ref()?.join("code", path(&url)),
+            (false, "") => self.version.as_ref()?.join("code", &file),
             (false, id) => {
                 // Pages show Markdown with the headings of its author, and other files with numbers of lines.
                 let id = if is_markdown(url.path()) { with_prefix(id) } else { id.to_owned() };
-                let page = self.version.as_ref()?.join("code", path(&url));
+                let page = self.version.as_ref()?.join("code", &file);
                 format!("{page}#{id}")
             }
         })
@@ -73,18 +76,29 @@ impl Links {
         if url.host_str() != Some(PACKAGE) {
             return Some(url.into());
         }
-        let version = self.version.as_ref()?;
-        // Pages can show only images of the package, so a copy there is better than the original.
-        let repository = version.repository.as_ref();
-        let is_missing = repository.is_some_and(|files| !files.is_packed(path(&url)));
-        let outside = self.outside(&url, source).filter(|_| is_missing);
-        Some(outside.unwrap_or_else(|| version.join("files", path(&url))))
+
+        let location = match self.locate(source) {
+            Some(packed @ Location::Package(_)) => packed,
+            // Pages can show only images of the package, so a copy there is better than the original.
+            original => self.packed_copy(&url).or(original)?,
+        };
+        Some(match location {
+            Location::Package(file) => self.version.as_ref()?.join("files", &file),
+            Location::Website(address) => address,
+        })
     }
 
-    /// Returns the address of a file in the repository that the package does not contain.
-    fn outside(&self, url: &Url, target: &str) -> Option<String> {
-        let repository = self.version.as_ref()?.repository.as_ref()?;
-        repository.outside(path(url), path(self.readme.as_ref()?), target)
+    /// Resolves a relative link as the repository's website does.
+    fn locate(&self, target: &str) -> Option<Location> {
+        let files = self.version.as_ref()?.repository.as_ref()?;
+        files.locate(path(self.readme.as_ref()?), target)
+    }
+
+    /// Returns the package's file at this URL, unless it is known to be missing.
+    fn packed_copy(&self, url: &Url) -> Option<Location> {
+        let files = self.version.as_ref().and_then(|it| it.repository.as_ref());
+        let exists = files.is_none_or(|it| it.is_packed(path(url)));
+        exists.then(|| Location::Package(path(url).to_owned()))
     }
 }
 

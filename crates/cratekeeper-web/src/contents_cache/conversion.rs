@@ -8,14 +8,19 @@ use cratekeeper_pages::{News, Readme, RepositoryFiles, VersionUrl};
 use super::Contents;
 
 impl Contents {
-    /// `url` is where the files of the version have pages.
-    pub(super) fn new(summary: Summary, url: VersionUrl, news: Option<News>) -> Contents {
-        let repository = summary.about.repository.as_deref();
+    /// `url` is where the files of the version have pages. `find_news` gets it with what the readme's links know about the repository.
+    pub(super) fn new(
+        summary: Summary,
+        url: VersionUrl,
+        find_news: impl FnOnce(VersionUrl) -> Option<News>,
+    ) -> Contents {
+        let (readme, linked_url) = match summary.readme {
+            Some(readme) => to_html(readme, &url, summary.about.repository.as_deref()),
+            None => (Readme::Missing, None),
+        };
         Contents {
-            readme: summary
-                .readme
-                .map_or(Readme::Missing, |readme| to_html(readme, url, repository)),
-            news,
+            readme,
+            news: find_news(linked_url.unwrap_or(url)),
             has_library: summary.has_library,
             programs: summary.programs,
             description: summary.description,
@@ -35,18 +40,21 @@ impl Contents {
     }
 }
 
-fn to_html(readme: RawReadme, url: VersionUrl, repository: Option<&str>) -> Readme {
-    let link_base = readme.link_base.map(|base| {
-        let (revision, folder) = (base.revision.as_deref(), base.folder.as_deref());
-        let files =
-            repository.and_then(|it| RepositoryFiles::new(it, revision, folder, base.paths));
-        url.with_repository(files)
-    });
+/// Also returns the base of its relative links.
+fn to_html(
+    readme: RawReadme,
+    url: &VersionUrl,
+    repository: Option<&str>,
+) -> (Readme, Option<VersionUrl>) {
+    let RawReadme { path, content, link_base } = readme;
+    let linked_url = link_base
+        .map(|base| url.clone().with_repository(RepositoryFiles::new(repository, &path, base)));
 
-    match &readme.content {
-        Some(content) => Readme::new(link_base.as_ref(), &readme.path, content),
-        None => Readme::too_large(link_base.as_ref(), &readme.path),
-    }
+    let html = match &content {
+        Some(content) => Readme::new(linked_url.as_ref(), &path, content),
+        None => Readme::too_large(linked_url.as_ref(), &path),
+    };
+    (html, linked_url)
 }
 
 #[cfg(test)]
@@ -70,7 +78,7 @@ mod tests {
             let flow = collector.file(path, content.len() as u64, &mut content);
             assert!(flow.expect("it is in memory").is_continue());
         }
-        match Contents::new(collector.finish(), url, None).readme {
+        match Contents::new(collector.finish(), url, |_| None).readme {
             Readme::Html(html) => html.to_string(),
             other => format!("{other:?}"),
         }
@@ -112,7 +120,11 @@ mod tests {
 
     #[test]
     fn links_lead_to_the_files_of_a_file_package() {
-        let files = [("Readme.md", &b"![logo](img/a&b.png) [more](MORE.md)"[..])];
+        let files = [
+            ("Readme.md", &b"![logo](img/a&b.png) [more](MORE.md)"[..]),
+            ("img/a&b.png", b""),
+            ("MORE.md", b""),
+        ];
         let shown = of_files("npm:@acme/ui", &files);
         for part in [
             r#"src="/packages/npm:@acme/ui?version=1.0.0&amp;file=img/a%26b.png""#,

@@ -105,7 +105,7 @@ impl Files {
         let news = inside.and_then(|it| it.news);
         let reading = read_stored(app, file.into(), move |manifest| {
             let summary = read_separate_manifest(format, manifest)?;
-            Ok(Contents::new(summary, url, news))
+            Ok(Contents::new(summary, url, |_| news))
         });
         reading.await
     }
@@ -132,12 +132,13 @@ async fn read_archive(
     url: &VersionUrl,
     version: &str,
 ) -> Result<Contents, ApiError> {
-    let scope = NewsScope { version: version.to_owned(), since: None, url: Some(url.clone()) };
-    let url = url.clone();
+    let (url, version) = (url.clone(), version.to_owned());
 
     let reading =
         archive.read(app, WithChangelogs::new(collector), move |(summary, changelogs)| {
-            Contents::new(summary, url, News::find(&changelogs, &scope))
+            Contents::new(summary, url, |url| {
+                News::find(&changelogs, &NewsScope { version, since: None, url: Some(url) })
+            })
         });
     reading.await
 }
