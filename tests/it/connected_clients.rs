@@ -1,9 +1,12 @@
 //! After `cratekeeper setup`, real clients get private and public packages from a registry that needs a token. Its probes report what is wrong.
 
 mod builds;
+mod company;
 pub(crate) mod office;
 mod projects;
+mod releases;
 mod tokens;
+mod tools;
 mod trials;
 
 use cratekeeper_tests::{ClientNetwork, Cluster, Outcome, PackageUser, Setup, cratekeeper};

@@ -1,11 +1,13 @@
 //! A build that worked before `setup` or `env` works afterwards, or the command names the conflict.
 
 use cratekeeper_tests::{
-    ClientNetwork, MavenUpstream, NpmUpstream, Package, PackageUser, Reply, ScriptedServer,
-    Upstream, require_tools,
+    ClientNetwork, MavenUpstream, NpmUpstream, Package, PypiUpstream, Reply, ScriptedServer,
+    Upstream,
 };
+use insta::assert_snapshot;
 use serde_json::json;
 
+use super::company::lines_with;
 use super::{ENV, SETUP, UNDO, cargo_registry, closed, user_of, write_crate};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -36,12 +38,9 @@ async fn manifests_name_a_second_registry_and_downloads_use_its_mirror() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cargo_keeps_its_builds_and_its_checks_for_yanked_crates() {
+async fn cargo_keeps_its_builds() {
     let upstream = Upstream::start().await;
     upstream.add(&Package::new("pad", "1.0.0"));
-    upstream.add(&Package::new("old", "1.0.0"));
-    upstream
-        .write_file("old", &upstream.file("old").replace(r#""yanked":false"#, r#""yanked":true"#));
     let cluster = closed().set("upstream.crates-io", upstream.settings()).start().await;
     let Some(empty) = ClientNetwork::new(&cluster.scratch, &["cargo"]).await else {
         return;
@@ -64,36 +63,6 @@ async fn cargo_keeps_its_builds_and_its_checks_for_yanked_crates() {
         job.ok(&format!("{SETUP} cargo; cd app; cargo rel")).await;
         job.ok(&build).await.says(&["Fresh pad"]);
     }
-
-    if require_tools(&["cargo-deny", "cargo-audit", "git"]) {
-        for (name, connect) in [("job", ENV), ("laptop", &format!("{SETUP} cargo"))] {
-            yanked_crates_fail_the_checks(&user_of(&network, name, &cluster), connect).await;
-        }
-    }
-}
-
-async fn yanked_crates_fail_the_checks(user: &PackageUser, connect: &str) {
-    write_crate(user, "app", "old = '1'");
-    let source = format!("registry+{}", cratekeeper_domain::CRATES_IO);
-    user.write(
-        "app/Cargo.lock",
-        format!(
-            "version = 3\n[[package]]\nname = 'app'\nversion = '1.0.0'\ndependencies = ['old']\n\
-        [[package]]\nname = 'old'\nversion = '1.0.0'\nsource = '{source}'\nchecksum = '{}'\n",
-            cratekeeper_domain::Checksum::of(&Package::new("old", "1.0.0").tarball())
-        ),
-    );
-    user.write("app/deny.toml", "[advisories]\nyanked = 'deny'\ndb-urls = ['https://advisories.invalid/db']\ngit-fetch-with-cli = true\n");
-    user.ok("git init --quiet db; mkdir db/crates; touch db/crates/.keep; git -C db add .
-        git -C db -c user.name=test -c user.email=test@example.com commit --message empty
-        git config --global url.$HOME/.insteadOf https://advisories.invalid/")
-        .await;
-
-    let fetch = format!("cd app; {connect}; cargo fetch");
-    user.refused(&format!("{fetch}; cargo deny check advisories"), &["detected yanked crate"])
-        .await;
-    let audit = format!("{fetch}; cargo audit --db ../db --no-fetch --deny yanked");
-    user.refused(&audit, &["1 denied warning"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -175,4 +144,27 @@ async fn setup_sends_no_client_to_a_mirror_that_cannot_serve() {
     user.ok("test ! -e .cargo; test ! -e .npmrc").await;
 
     user.ok(&format!(r#"{ENV}; test -n "$NPM_CONFIG_REGISTRY""#)).await.says(&problems[1..]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_curated_upstream_needs_no_test_package() {
+    let (python, maven) = tokio::join!(PypiUpstream::start(), MavenUpstream::start());
+    let cluster = closed()
+        .set("packages.formats", vec!["pypi", "maven"])
+        .set("upstream.pypi", python.settings())
+        .set("upstream.maven", maven.settings())
+        .start()
+        .await;
+    let Some(empty) = ClientNetwork::new(&cluster.scratch, &[]).await else {
+        return;
+    };
+    let network = empty.with(&cluster.public_url);
+    let user = user_of(&network, "laptop", &cluster);
+
+    let setup =
+        user.ok(&format!("{SETUP} pip,maven; ls .config/pip/pip.conf .m2/settings.xml")).await;
+    assert_snapshot!(lines_with(&setup, "the upstream"), @"
+    Warning: the upstream of the mirror `pypi` lacks a well-known package. Unless it is curated, an administrator should run `cratekeeper config check --online`.
+    Warning: the upstream of the mirror `maven` lacks a well-known package. Unless it is curated, an administrator should run `cratekeeper config check --online`.
+    ");
 }
