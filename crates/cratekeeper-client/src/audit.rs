@@ -28,7 +28,7 @@ const WAIT_MAX: Duration = Duration::from_secs(10 * 60);
 pub(super) struct AuditArguments {
     #[command(subcommand)]
     dismissal: Option<DismissalCommand>,
-    /// One release, such as `image:shop/api@1.4` or `npm:@acme/app@1.4.0`. Or else lock files, and SBOMs in CycloneDX or SPDX.
+    /// One release, such as `acme-kit@1.4.0`, `image:shop/api@1.4` or `npm:@acme/app@1.4.0`. Or else lock files, and SBOMs in CycloneDX or SPDX.
     #[arg(value_name = "RELEASE|FILE", required_unless_present = "team")]
     subjects: Vec<String>,
     /// Audit the releases of this team that are in use: the newest of each package, and those with a download within 30 days.

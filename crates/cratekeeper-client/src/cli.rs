@@ -1,5 +1,6 @@
 //! The command line. Commands that read or change the registry use its API, so that scripts can do the same.
 
+mod advice;
 mod examples;
 mod help;
 mod manual;
@@ -9,6 +10,7 @@ use std::path::PathBuf;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, FromArgMatches, Parser, Subcommand};
 
+pub(crate) use self::advice::with_advice;
 pub use self::help::command;
 use crate::global::Global;
 use crate::node::{self, Node, OfNode};
@@ -16,7 +18,7 @@ use crate::tokens::TokenCommand;
 use crate::{
     accounts, audit, cluster, docs, environment, events, file, import, limit, login, namespace,
     ops, owners, package, policy, print, publish, recall, retention, sbom, setup, smoke, team,
-    tokens, trust, upstreams, usage, verify, webhook,
+    tokens, trust, upstreams, usage, verify, webhook, whoami,
 };
 
 const EXIT_CODES: &str = "Exit codes: 0 success; 1 rejected or failed; 2 invalid arguments; 3 registry unreachable; 4 `cluster status` has found no quorum; 65 the node was removed, or its data directory is corrupt or an older copy; \
@@ -46,8 +48,10 @@ pub(crate) enum Command {
     /// Connect the clients on this computer to the registry: cargo, npm, pip, Maven, Go, Docker and others.
     ///
     /// Shows what it would change in their settings files, and asks. Then it sends one request through each client. Run it again after a login, to
-    /// renew the token in these files.
+    /// renew the token of other clients than cargo.
     Setup(setup::SetupArguments),
+    /// Show your account, the registry, and what your token allows.
+    Whoami,
     /// Delete the stored login, and revoke its token. A token with the scope `admin` stays valid, because it may be the only one.
     Logout,
     /// Connect the package managers of a CI job or a shell: `eval "$(cratekeeper env)"`.
@@ -180,6 +184,7 @@ pub(crate) async fn run(matches: ArgMatches, node: Option<Node>) -> anyhow::Resu
             login::login(arguments, token_file, &global).await
         }
         Command::Setup(arguments) => Box::pin(setup::run(arguments, &global)).await,
+        Command::Whoami => whoami::run(&global.api()?, output).await,
         Command::Logout => login::logout(&global).await,
         Command::Env(arguments) => Box::pin(environment::run(arguments, &global)).await,
         Command::Account(command) => accounts::run(command, &global.api()?, output).await,

@@ -19,6 +19,7 @@ use tokio_util::io::ReaderStream;
 use crate::Output;
 use crate::client::{Api, Retry};
 use crate::print::{self, harmless, line};
+use crate::typed::UsageError;
 
 const PIECE_BYTES: usize = 256 << 10;
 
@@ -29,10 +30,10 @@ pub(crate) enum FileCommand {
     /// The first file creates the package and the version. A file never gets other content, and the same content succeeds again. So after a
     /// failure, you can repeat the command.
     Upload {
-        /// Name of the package, such as `firmware/pump`.
-        package: String,
-        /// Version, such as `2.1.0`. Only numbers and dots, also after a `v`, can become `latest`. For a folder in it, write `2.1.0/linux`.
-        version: String,
+        /// Package and version, such as `firmware/pump@2.1.0`, or both as separate arguments. Only numbers and dots, also after a `v`, can become
+        /// `latest`. For a folder in the version, write `2.1.0/linux`.
+        #[arg(value_name = "PACKAGE@VERSION")]
+        release: String,
         /// Files to upload. They keep their names, without their folders.
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
@@ -40,7 +41,17 @@ pub(crate) enum FileCommand {
 }
 
 pub(crate) async fn run(command: FileCommand, api: &Api, output: Output) -> anyhow::Result<()> {
-    let FileCommand::Upload { package, version: typed, files } = command;
+    let FileCommand::Upload { release, files: arguments } = command;
+    let (package, typed, files) = match (release.split_once('@'), &arguments[..]) {
+        (Some((package, version)), files) => (package, version.into(), files),
+        (None, [version, files @ ..]) if !files.is_empty() => {
+            (&*release, version.to_string_lossy(), files)
+        }
+        (None, _) => bail!(UsageError(format!(
+            "expected a version and a file, as in `cratekeeper file upload {release}@2.1.0 FILE`"
+        ))),
+    };
+
     let version = typed.trim_end_matches('/').to_owned();
     let id = PackageId::new(Format::File, package.trim_start_matches("file:"))?;
     // With `PACKAGE $EMPTY *.bin`, the first file would become the version, permanently.
@@ -57,7 +68,7 @@ pub(crate) async fn run(command: FileCommand, api: &Api, output: Output) -> anyh
 
     let mut uploaded = Vec::new();
     let mut stored_in = (id.to_string(), version.clone());
-    for (name, file) in by_name(&files)? {
+    for (name, file) in by_name(files)? {
         let url = format!("{}{}", api.url(), url_path(&id, &version, name));
         let sent = upload(file, &url, api).await;
         let (described, receipt) =

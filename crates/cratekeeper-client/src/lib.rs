@@ -4,6 +4,7 @@
 mod accounts;
 mod audit;
 pub mod backup_api;
+mod cargo_connection;
 mod cli;
 mod client;
 mod cluster;
@@ -50,6 +51,7 @@ mod user_settings;
 mod verify;
 mod version_list;
 mod webhook;
+mod whoami;
 #[cfg(target_os = "linux")]
 mod worker;
 

@@ -6,6 +6,7 @@ mod listing;
 mod prune;
 mod removal;
 mod restores;
+mod selection;
 mod versions;
 
 use std::cmp::Reverse;
@@ -14,9 +15,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::ensure;
 use clap::Subcommand;
 use cratekeeper_api::{Manifest, Package, PackageList, PackageSummary};
-use cratekeeper_domain::format_size;
+use cratekeeper_domain::{Format, SearchQuery, format_size};
 use prune::PruneArguments;
 use reqwest::Method;
+use selection::{OneVersion, Versions};
 use serde_json::{Value, json};
 
 use super::Output;
@@ -29,56 +31,43 @@ const PAGES_MAX: usize = 100;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum PackageCommand {
-    /// Show packages. Crates are shown only with `format:crate`.
+    /// List crates with `package list format:crate`, or all other packages without that filter.
     List {
-        /// Words in the name or description, `owner:LOGIN`, or a format such as `format:npm`. Default: show all images and packages of other languages.
+        /// Words in the name or description, `owner:LOGIN`, or a format such as `format:crate` or `format:npm`.
         #[arg(value_name = "WORD")]
         words: Vec<String>,
     },
     /// Show the versions of a package, or the tags of an image: by whom and when they were published, and how often they were downloaded.
-    Show {
-        /// Name of a crate, or the ID of another package, such as `npm:@acme/ui` or `image:platform/api`.
-        package: String,
-        /// Show only this version, tag or digest, with its files.
-        reference: Option<String>,
-    },
+    ///
+    /// For one version, it shows the files.
+    Show(OneVersion),
     /// Show who has published, yanked, tagged or removed what, and when. The newest event comes first.
+    ///
+    /// For one version or tag, it shows only its events.
     History {
-        /// Name of a crate, or the ID of another package, such as `image:platform/api`.
-        package: String,
-        /// Show only when this tag was set or removed.
-        tag: Option<String>,
+        #[command(flatten)]
+        target: OneVersion,
         /// Maximum number of events.
         #[arg(long, value_name = "NUMBER", default_value_t = 50)]
         limit: usize,
     },
     /// Yank versions of a package, so that only builds which have already chosen them still get them.
     Yank {
-        /// Name of a crate, or the ID of another package, such as `npm:@acme/ui`.
-        package: String,
-        /// Versions, as `package show` lists them.
-        #[arg(required = true, value_name = "VERSION")]
-        versions: Vec<String>,
+        #[command(flatten)]
+        target: Versions,
         /// Why, for people who use the versions. Crates cannot have such a message.
         #[arg(long, value_name = "TEXT", default_value = "")]
         message: String,
     },
     /// Undo a yank.
-    Unyank {
-        /// Name of a crate, or the ID of another package, such as `npm:@acme/ui`.
-        package: String,
-        /// Versions, as `package show` lists them.
-        #[arg(required = true, value_name = "VERSION")]
-        versions: Vec<String>,
-    },
+    Unyank(Versions),
     /// Remove versions of a package permanently, which only administrators can do. Of an image, remove tags or manifests, with everything that only
     /// they need.
+    ///
+    /// A manifest stays as long as it has another tag.
     Remove {
-        /// Name of a crate, or the ID of another package, such as `npm:@acme/ui` or `image:platform/api`.
-        package: String,
-        /// Version, tag, or digest of a manifest. A manifest stays as long as it has another tag.
-        #[arg(required = true, value_name = "REFERENCE")]
-        references: Vec<String>,
+        #[command(flatten)]
+        target: Versions,
         /// Why the versions are removed. The audit log keeps it permanently.
         #[arg(long, value_name = "TEXT", default_value = "")]
         message: String,
@@ -89,11 +78,11 @@ pub(super) enum PackageCommand {
     /// Remove old tags of images, or old prereleases and snapshots of other packages. Try it with `--dry-run` first.
     Prune(PruneArguments),
     /// Keep a version or an image and its dependencies, whatever the retention rules say.
+    ///
+    /// For a tag, this keeps the image that it names now. Crates need no protection, because no rule removes them.
     Keep {
-        /// ID of the package, such as `npm:@acme/ui` or `image:platform/api`.
-        package: String,
-        /// Version, tag or digest. For a tag, this keeps the image that it names now.
-        reference: String,
+        #[command(flatten)]
+        target: OneVersion,
         /// Why it must stay. Everyone who can read the package sees this.
         #[arg(long, value_name = "TEXT", required_unless_present = "undo")]
         reason: Option<String>,
@@ -102,29 +91,25 @@ pub(super) enum PackageCommand {
         undo: bool,
     },
     /// Cancel the deletion of versions or images by a retention rule, as a download does. Their platforms, signatures and dependencies stay, too.
-    Restore {
-        /// ID of the package, such as `npm:@acme/ui` or `image:platform/api`.
-        package: String,
-        /// Version, tag or digest.
-        #[arg(required = true, value_name = "REFERENCE")]
-        references: Vec<String>,
-    },
+    Restore(Versions),
 }
 
 impl PackageCommand {
     /// Returns the name of the crate that the command is about.
     fn krate(&self) -> Option<String> {
-        match self {
-            PackageCommand::Show { package, .. }
-            | PackageCommand::History { package, .. }
-            | PackageCommand::Yank { package, .. }
-            | PackageCommand::Unyank { package, .. }
-            | PackageCommand::Remove { package, .. } => is_crate(package).then(|| package.clone()),
+        let package = match self {
+            PackageCommand::Show(target) | PackageCommand::History { target, .. } => {
+                target.package()
+            }
+            PackageCommand::Yank { target, .. }
+            | PackageCommand::Unyank(target)
+            | PackageCommand::Remove { target, .. } => target.package(),
             PackageCommand::List { .. }
             | PackageCommand::Prune(_)
             | PackageCommand::Keep { .. }
-            | PackageCommand::Restore { .. } => None,
-        }
+            | PackageCommand::Restore(_) => return None,
+        };
+        is_crate(package).then(|| package.to_owned())
     }
 }
 
@@ -140,14 +125,15 @@ pub(super) async fn run(command: PackageCommand, api: &Api, output: Output) -> a
 async fn execute(command: PackageCommand, api: &Api, output: Output) -> anyhow::Result<()> {
     match command {
         PackageCommand::List { words } => list(&words.join(" "), api, output).await,
-        PackageCommand::Show { package, reference } => {
+        PackageCommand::Show(target) => {
+            let (package, reference) = (target.package(), target.optional()?);
             let is_one = reference.is_some();
             let only = reference.map(|reference| ("reference", reference));
             let query = only.iter().cloned().chain([("deletions", "true".to_owned())]);
-            let found = match read(&package, query, api).await {
+            let found = match read(package, query, api).await {
                 // After an upgrade, a node needs a while to find the marks.
                 Err(error) if error.is::<TryAgain>() => {
-                    let without_marks = read(&package, only, api).await?;
+                    let without_marks = read(package, only, api).await?;
                     print::note(
                         "warning: cannot tell yet which versions are marked for deletion; try again in a moment",
                     );
@@ -157,35 +143,37 @@ async fn execute(command: PackageCommand, api: &Api, output: Output) -> anyhow::
             };
             print::answer_as(output, &found, |found| show(found, is_one))
         }
-        PackageCommand::History { package, tag, limit } => {
-            history::run(&package, tag, limit, api, output).await
+        PackageCommand::History { target, limit } => {
+            history::run(target.package(), target.optional()?, limit, api, output).await
         }
-        PackageCommand::Yank { package, versions, message } => {
-            versions::yank(&package, &versions, Some(&message), api, output).await
+        PackageCommand::Yank { target, message } => {
+            versions::yank(target.package(), &target.required()?, Some(&message), api, output).await
         }
-        PackageCommand::Unyank { package, versions } => {
-            versions::yank(&package, &versions, None, api, output).await
+        PackageCommand::Unyank(target) => {
+            versions::yank(target.package(), &target.required()?, None, api, output).await
         }
-        PackageCommand::Remove { package, references, message, means_crate } => {
+        PackageCommand::Remove { target, message, means_crate } => {
+            let (package, references) = (target.package(), target.required()?);
             ensure!(
-                !means_crate || is_crate(&package),
+                !means_crate || is_crate(package),
                 "`{package}` is not a crate: leave out --crate"
             );
-            if is_crate(&package) && !means_crate {
-                crates::must_be_unambiguous(&package, api).await?;
+            if is_crate(package) && !means_crate {
+                crates::must_be_unambiguous(package, api).await?;
             }
-            if versions::has_versions(&package)? {
-                versions::remove(&package, &references, &message, api, output).await
+            if versions::has_versions(package)? {
+                versions::remove(package, &references, &message, api, output).await
             } else {
-                removal::run(&package, &references, api, output).await
+                removal::run(package, &references, api, output).await
             }
         }
         PackageCommand::Prune(arguments) => prune::run(arguments, api, output).await,
-        PackageCommand::Keep { package, reference, reason, undo } => {
-            restores::keep(&package, &reference, reason.filter(|_| !undo), api, output).await
+        PackageCommand::Keep { target, reason, undo } => {
+            let (package, reference) = (target.package(), target.required()?);
+            restores::keep(package, &reference, reason.filter(|_| !undo), api, output).await
         }
-        PackageCommand::Restore { package, references } => {
-            restores::restore(&package, &references, api, output).await
+        PackageCommand::Restore(target) => {
+            restores::restore(target.package(), &target.required()?, api, output).await
         }
     }
 }
@@ -232,8 +220,8 @@ async fn search(words: &str, api: &Api) -> anyhow::Result<(Vec<PackageSummary>, 
 async fn list(words: &str, api: &Api, output: Output) -> anyhow::Result<()> {
     let (packages, json) = search(words, api).await?;
 
-    let wants_crates = words.split_whitespace().any(|word| word == "format:crate");
-    if wants_crates && !packages.iter().any(|package| is_crate(&package.id)) {
+    let formats = SearchQuery::parse(words).filters.formats;
+    if formats.contains(&Format::Crate) && !packages.iter().any(|package| is_crate(&package.id)) {
         crates::must_be_listed(api).await?;
     }
 
@@ -250,6 +238,10 @@ async fn list(words: &str, api: &Api, output: Output) -> anyhow::Result<()> {
             }),
         );
     });
+
+    if formats.is_empty() {
+        crates::note_omitted(words, api).await;
+    }
     Ok(())
 }
 

@@ -10,7 +10,11 @@ use crate::client::Unreachable;
 use crate::cluster::NoMajority;
 use crate::node::Node;
 use crate::passwords::without_passwords;
+use crate::typed::UsageError;
 use crate::{cli, credential_provider, environment, terminal};
+
+/// Exit code for invalid arguments, as in clap.
+const EXIT_USAGE: i32 = 2;
 
 /// Exit code if the registry is unreachable. Scripts can tell it from a rejection, because a retry may help.
 const EXIT_UNREACHABLE: i32 = 3;
@@ -30,7 +34,7 @@ const EXIT_BROKEN: i32 = 70;
 /// Exit code for an invalid configuration (`EX_CONFIG`). A retry does not help.
 const EXIT_MISCONFIGURED: i32 = 78;
 
-/// Exit code for all other errors. clap uses 2 for invalid arguments.
+/// Exit code for all other errors.
 const EXIT_FAILED: i32 = 1;
 
 /// First line of every error about the configuration of a node.
@@ -72,8 +76,8 @@ fn described(error: &anyhow::Error) -> String {
 }
 
 fn run(node: Option<Node>) -> anyhow::Result<()> {
-    if std::env::args_os().skip(1).eq([credential_provider::FLAG]) {
-        return credential_provider::run();
+    if let Some(outcome) = credential_provider::run() {
+        return outcome;
     }
 
     cratekeeper_faults::begin().map_err(anyhow::Error::msg).context(InvalidConfiguration)?;
@@ -82,7 +86,7 @@ fn run(node: Option<Node>) -> anyhow::Result<()> {
         if error.use_stderr() {
             environment::stop_job(&cli::command(node));
         }
-        error.exit()
+        cli::with_advice(error, cli::command(node)).exit()
     });
     #[cfg(unix)]
     raise_open_files_limit();
@@ -105,6 +109,9 @@ fn raise_open_files_limit() {
 }
 
 fn exit_code(error: &anyhow::Error, node: Option<Node>) -> i32 {
+    if error.is::<UsageError>() {
+        return EXIT_USAGE;
+    }
     if error.is::<Unreachable>() {
         return EXIT_UNREACHABLE;
     }

@@ -32,7 +32,7 @@ const WITHDRAW: &str = "Withdraw";
 )]
 #[expect(clippy::struct_excessive_bools, reason = "each one is a flag")]
 pub(super) struct RecallArguments {
-    /// Bad versions, such as `npm/debug@4.4.2`, `maven/org.example:kit@1.0`, `hub/library/nginx:1.27`, or your own `image:shop/base@1.0`. A name alone means all its versions.
+    /// Bad versions, such as `crates-io/smallvec@1.6.0`, `npm/debug@4.4.2`, `maven/org.example:kit@1.0`, `hub/library/nginx:1.27`, or your own `acme-kit@1.4.0` or `image:shop/base@1.0`. A name alone means all its versions.
     /// Also an advisory such as `CVE-2026-1234`, or a package of a distribution such as `debian/xz-utils@5.6.0`.
     #[arg(value_name = "VERSION")]
     versions: Vec<String>,

@@ -1,11 +1,11 @@
-//! The name of a release on the command line, such as `image:shop/api@1.4`.
+//! The name of a release on the command line, such as `acme-kit@1.4.0`.
 
 use std::fmt;
 use std::str::FromStr;
 
 use cratekeeper_domain::PackageId;
 
-const ADVICE: &str = "Write a release like `image:shop/api@1.4` or `npm:@acme/app@1.4.0`, without the registry's host";
+const ADVICE: &str = "Write a release like `acme-kit@1.4.0`, `image:shop/api@1.4` or `npm:@acme/app@1.4.0`, without the registry's host";
 
 /// A package, and its version, tag or digest.
 #[derive(Debug, Clone)]
@@ -42,7 +42,7 @@ impl fmt::Display for ReleaseName {
 }
 
 /// Also accepts an image's tag after a colon. As in Docker, a digest overrides that tag.
-fn split(text: &str) -> Option<(&str, &str)> {
+pub(crate) fn split(text: &str) -> Option<(&str, &str)> {
     match split_at_last(text, '@') {
         Some((id, digest)) if digest.contains(':') => {
             Some((split_tag(id).map_or(id, |(image, _)| image), digest))
@@ -59,7 +59,7 @@ fn split_tag(text: &str) -> Option<(&str, &str)> {
 /// The `@` of an npm scope and the colon of a port come before a slash, so they do not count.
 fn split_at_last(text: &str, separator: char) -> Option<(&str, &str)> {
     let parts = text.rsplit_once(separator);
-    parts.filter(|(_, end)| !end.is_empty() && !end.contains('/'))
+    parts.filter(|(start, end)| !start.ends_with(':') && !end.is_empty() && !end.contains('/'))
 }
 
 #[cfg(test)]
@@ -72,6 +72,8 @@ mod tests {
             ("image:shop/api:1.4", Some(("image:shop/api", "1.4"))),
             ("image:api:1.4@sha256:ab", Some(("image:api", "sha256:ab"))),
             ("npm:@acme/app@1.4.0", Some(("npm:@acme/app", "1.4.0"))),
+            ("npm:@acme/app", None),
+            ("npm:@acme", None),
             ("image:api", None),
             ("image:host:5000/api", None),
             ("maven:com.acme:app", None),

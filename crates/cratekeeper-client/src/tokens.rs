@@ -31,9 +31,9 @@ pub(super) enum ApiCommand {
     Create(CreateArguments),
     /// Show the tokens of an account, without their secrets.
     List {
-        /// Name of the account.
+        /// Name of the account. Default: your own.
         #[arg(value_parser = typed::name())]
-        login: String,
+        login: Option<String>,
     },
     /// Revoke a token by its ID, so that no node accepts it anymore.
     Revoke {
@@ -67,7 +67,11 @@ pub(super) async fn run(command: ApiCommand, global: &Global) -> anyhow::Result<
         ApiCommand::Create(arguments) => create(arguments, global).await?,
         ApiCommand::List { login } => {
             let api = global.api()?;
-            let tokens = api.get(&["accounts", &login, "tokens"]).await?;
+            let account = match login {
+                Some(login) => login,
+                None => api.me().await?.account.login,
+            };
+            let tokens = api.get(&["accounts", &account, "tokens"]).await?;
             print::answer_as(global.output, &tokens, list)?;
         }
         ApiCommand::Revoke { id } => {

@@ -44,7 +44,7 @@ async fn own_files_work_in_commands_pages_and_webhooks() {
 
 async fn files_keep_their_folders(user: &PackageUser, visitor: &Visitor) {
     user.write("my cli", "program");
-    user.ok("$PROGRAM file upload cli 1.3.0/linux 'my cli'").await;
+    user.ok("$PROGRAM file upload cli@1.3.0/linux 'my cli'").await;
     let printed = user.ok("$PROGRAM --output json file upload cli/1.3.0 mac build/empty").await;
     assert!(printed.stdout.contains("\"file:cli\""), "{}", printed.stdout);
 
@@ -66,7 +66,7 @@ async fn an_upload_can_be_repeated(user: &PackageUser) {
     assert_eq!(printed.lines().count(), 3, "{printed}");
     assert!(printed.ends_with("/files/firmware/pump/2.1.0/pump.bin\n"));
 
-    let again = format!("$PROGRAM --output json file upload {PUMP} 2.1.0 build/*");
+    let again = format!("$PROGRAM --output json file upload {PUMP}@2.1.0 build/*");
     let answer: Value = serde_json::from_str(&user.ok(&again).await.stdout).expect("JSON");
     assert_eq!(answer["files"][2]["bytes"], 4, "{answer}");
 

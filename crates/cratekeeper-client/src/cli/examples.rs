@@ -16,34 +16,39 @@ login https://crates.example.com
 setup
 setup --undo
 account create alice --role publisher
+token list
 token create ci --name pipeline --scope read --expires 90d
 team create platform
 team add platform alice
 owner add acme-kit team:platform
 trust github acme/kit --workflow release.yml --package acme-kit
-namespace claim npm:@acme maven:com.acme
+namespace claim 'acme-*' npm:@acme maven:com.acme
 limit 'secret-*' --to team:crypto
 publish --registry crates
 verify Cargo.lock
+package list format:crate
 package show acme-kit
-package yank acme-kit 0.1.0
-file upload firmware/pump 2.1.0 pump.bin
+package yank acme-kit@0.1.0
+package show npm:@acme/ui@2.0.0
+file upload firmware/pump@2.1.0 pump.bin
+usage 'acme-*'
 usage 'image:shop/*'
 retention apply rules.toml --dry-run
+audit acme-kit@0.1.0
+audit Cargo.lock package-lock.json
 audit image:shop/api@1.4 --fail-on high
-audit package-lock.json Cargo.lock
 audit --team shop
 audit dismiss CVE-2026-1234 'image:shop/*' --reason unreachable --for 90d
-recall npm/debug@4.4.2
+recall crates-io/smallvec@1.6.0
 recall CVE-2026-1234
 recall --file versions.txt --upstream npm
 recall --malware --since 2026-11-01
 recall npm/debug@4.4.2 --yank --block --reason SEC-77
 recall --undo recall-npm-debug-4.4.2.jsonl
-sbom upload image:shop/api@1.4 package-lock.json
+sbom upload image:shop/api@1.4 Cargo.lock package-lock.json
 docs publish acme-kit@0.1.0
 upstream prefetch Cargo.lock
-policy explain npm/debug@4.4.2
+policy explain crates-io/smallvec@1.6.0
 policy deny npm/debug@4.4.2 --reason SEC-77
 cluster status
 events tail

@@ -10,16 +10,13 @@ use crate::release::{VERSION, VERSION_WITHOUT_NODE};
 /// Every command is in one group, or in [`OTHERS`].
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Set up a registry", &["dev", "serve", "config", "certs", "import"]),
-    ("Connect a computer or a CI job", &["login", "setup", "logout", "env"]),
+    ("Connect a computer or a CI job", &["login", "setup", "whoami", "logout", "env"]),
+    ("Publish and use crates", &["publish", "package", "docs", "audit", "verify"]),
     (
         "Manage people and access",
         &["account", "token", "team", "owner", "trust", "namespace", "limit"],
     ),
-    ("Publish and use crates", &["publish", "verify"]),
-    (
-        "Manage packages and container images",
-        &["package", "file", "usage", "retention", "audit", "recall", "sbom", "docs"],
-    ),
+    ("Manage packages of all formats", &["file", "usage", "retention", "recall", "sbom"]),
     ("Mirror other registries", &["upstream", "policy"]),
     ("Operate a registry", &["cluster", "events", "webhook", "backup", "restore"]),
 ];
@@ -28,8 +25,11 @@ const OTHERS: [&str; 8] =
     ["smoke", "healthcheck", "drain", "rebuild", "metrics", "openapi", "completions", "man"];
 
 const EXAMPLES: &str = "  cratekeeper login https://crates.example.com && cratekeeper setup
-  cratekeeper audit package-lock.json --fail-on high
-  cratekeeper recall npm/debug@4.4.2
+  cratekeeper publish --registry crates
+  cratekeeper package list format:crate
+  cratekeeper package yank acme-kit@0.1.0
+  cratekeeper audit Cargo.lock --fail-on high
+  cratekeeper recall crates-io/smallvec@1.6.0
 
 `cratekeeper COMMAND --help` explains a command. The manual begins at docs/README.md, in the source code or in /usr/share/doc/cratekeeper.";
 
@@ -124,8 +124,16 @@ mod tests {
         Connect a computer or a CI job:
           login        Store the URL of a registry and your token, for all other commands
           setup        Connect the clients on this computer to the registry
+          whoami       Show your account, the registry, and what your token allows
           logout       Delete the stored login, and revoke its token
           env          Connect the package managers of a CI job or a shell
+
+        Publish and use crates:
+          publish      Publish all crates of a workspace in one step, or none
+          package      Show, yank and remove crates, other packages and container images, and see who changed them
+          docs         Publish and remove the documentation of crates
+          audit        Show the vulnerabilities of a release, a lock file or a team
+          verify       Prove that the packages in a lock file are exactly what was published
 
         Manage people and access:
           account      Manage the accounts of people and machines
@@ -136,19 +144,12 @@ mod tests {
           namespace    Decide who can create packages whose names begin with your company's, and keep public names public
           limit        Limit who can read certain packages
 
-        Publish and use crates:
-          publish      Publish all crates of a workspace in one step, or none
-          verify       Prove that the packages in a lock file are exactly what was published
-
-        Manage packages and container images:
-          package      Show, yank and remove crates, other packages and container images, and see who changed them
+        Manage packages of all formats:
           file         Upload plain files, such as firmware and installers
           usage        Show who uses the storage, how fast it grows, and what the retention rules would free
           retention    Show and change the rules that remove old versions and images
-          audit        Show the vulnerabilities of a release, a lock file or a team
           recall       Find who has a bad version and which releases contain it, and withdraw them
           sbom         Store and get the SBOMs (software bills of materials) of releases
-          docs         Publish and remove the documentation of crates
 
         Mirror other registries:
           upstream     Show and manage mirrors of other registries

@@ -1,9 +1,12 @@
 //! What can go wrong with the name of a crate: it may be another package without its format, and older registries refuse it.
 
 use anyhow::{anyhow, bail};
+use cratekeeper_api::PackageList;
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Format, PackageId, Rejection};
 
 use crate::client::{Api, ApiRejection};
+use crate::print::note;
 
 /// Parts of the messages with which release 0.3.0 and earlier ones refuse calls about packages for a crate.
 const OLD_REFUSALS: [&str; 2] = ["is the name of a crate: use", "there is nothing at this address"];
@@ -33,6 +36,23 @@ pub(super) async fn must_be_listed(api: &Api) -> anyhow::Result<()> {
     match refusal_of(Format::Crate.example(), api).await? {
         Some(message) if is_old_refusal(&message) => bail!(TOO_OLD),
         _ => Ok(()),
+    }
+}
+
+/// Explains how to list the crates that match a search. Scripts that clean up rely on rows without them.
+pub(super) async fn note_omitted(words: &str, api: &Api) {
+    let search = format!("format:crate {words}");
+    let call = api.get(&["packages"]).query("q", &search).query("per_page", 1);
+
+    // The list has succeeded, also if this call fails.
+    if let Ok(PackageList { meta, .. }) = call.json().await
+        && meta.total > 0
+    {
+        note(format!(
+            "This list omits {}. To list crates, run: cratekeeper package list {}",
+            counted(meta.total, "crate"),
+            search.trim_end()
+        ));
     }
 }
 

@@ -2,6 +2,7 @@
 
 use cratekeeper_api::{AnyEvent, AnyEventList, EventContent, PackageEvent};
 use cratekeeper_domain::words::and_more;
+use cratekeeper_domain::{Format, PackageId, is_same_version};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -14,20 +15,31 @@ const EVENTS_PER_PAGE: usize = 1000;
 
 pub(super) async fn run(
     package: &str,
-    tag: Option<String>,
+    reference: Option<String>,
     limit: usize,
     api: &Api,
     output: Output,
 ) -> anyhow::Result<()> {
-    // Each push adds several layers, and people look for what happened to tags.
-    let is_shown = |event: &Value| output == Output::Json || !is_about_blobs(event);
+    // The registry filters only by the tags of images.
+    let format = PackageId::parse(package)?.format();
+    let (tag, release) = match reference {
+        Some(tag) if format == Format::Image && !tag.contains(':') => (Some(tag), None),
+        release => (None, release),
+    };
+    let per_page =
+        if release.is_some() { EVENTS_PER_PAGE } else { limit.clamp(1, EVENTS_PER_PAGE) };
+    let is_shown = |event: &Value| match &release {
+        Some(release) => is_about(&event["content"], format, release),
+        // Each push adds several layers, and people look for what happened to tags.
+        None => output == Output::Json || !is_about_blobs(event),
+    };
 
     let (mut events, mut before) = (Vec::new(), None);
     while events.len() < limit {
         let page: AnyEventList = api
             .get(&["package", "history"])
             .query("id", package)
-            .query("limit", limit.clamp(1, EVENTS_PER_PAGE))
+            .query("limit", per_page)
             .query_if_some("tag", tag.as_ref())
             .query_if_some("before", before)
             .json()
@@ -47,6 +59,14 @@ pub(super) async fn run(
         table(head, rows.map(|cells| cells.map(|cell| harmless(&cell))));
     });
     Ok(())
+}
+
+/// Reads the JSON's fields, so that it also finds the events of later releases.
+fn is_about(content: &Value, format: Format, release: &str) -> bool {
+    let single = ["version", "digest", "release", "tag"].map(|field| &content[field]);
+    let several = content["releases"].as_array().into_iter().flatten();
+    let mut names = several.chain(single).filter_map(Value::as_str);
+    names.any(|name| is_same_version(format, release, name))
 }
 
 fn is_about_blobs(event: &Value) -> bool {

@@ -23,7 +23,7 @@ use crate::{Output, version_list};
 
 #[derive(Debug, Args)]
 pub(crate) struct DenyArguments {
-    /// A version such as `npm/debug@4.4.2`, `maven/org.example:kit@1.0` or `hub/library/nginx:1.27`, a whole package, a path such as `debian/pool/a.deb`, or a prefix such as `npm/@evil/*`; may be repeated.
+    /// A version such as `crates-io/serde@1.0.0`, `npm/debug@4.4.2`, `maven/org.example:kit@1.0` or `hub/library/nginx:1.27`, a whole package, a path such as `debian/pool/a.deb`, or a prefix such as `npm/@evil/*`; may be repeated.
     #[arg(value_name = "UPSTREAM/NAME[@VERSION]", required_unless_present = "file")]
     mirrored: Vec<MirroredSelector>,
     /// Read the versions from a list, as for `cratekeeper recall --file`. `-` is standard input.

@@ -23,7 +23,7 @@ use crate::upstreams::MirroredVersion;
 
 #[derive(Debug, Args)]
 pub(crate) struct AllowArguments {
-    /// A version such as `npm/axios@1.14.1`, `maven/org.example:kit@1.0` or `hub/library/nginx:1.27`, a crate or package, or with `--rule` also a prefix such as `crates-io/acme-*`; may be repeated.
+    /// A version such as `crates-io/serde@1.0.0`, `npm/axios@1.14.1`, `maven/org.example:kit@1.0` or `hub/library/nginx:1.27`, a crate or package, or with `--rule` also a prefix such as `crates-io/acme-*`; may be repeated.
     #[arg(value_name = "NAME/CRATE[@VERSION]", required = true)]
     mirrored: Vec<MirroredSelector>,
     /// A rule that does not apply, `private_names`, or the ID of an accepted advisory; may be repeated. Default: all rules except those against
