@@ -67,7 +67,7 @@ async fn a_workspace_is_published_completely_or_not_at_all() {
     let refused = publish(&cluster, &cargo, &root, alice.token(), quick).await;
     assert!(!refused.success, "{}", refused.stdout);
     refused.says(&[
-        "cannot publish part-1 0.1.0: it is already published with other files. Raise its version, or add `--exclude part-1`",
+        "cannot publish part-1 0.1.0: it is already published with other files: src/lib.rs (changed). Raise its version, or add `--exclude part-1`",
     ]);
     let others = [quick, &["--exclude", "part-1"]].concat();
     let published = publish(&cluster, &cargo, &root, alice.token(), &others).await;

@@ -5,7 +5,7 @@ use utoipa::ToSchema;
 
 /// The names from which clients get their settings. It contains no URL that gets a token, so that an answer cannot send one elsewhere.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
-#[schema(example = json!({"registry": "crates", "needs_token": true, "formats": ["crate", "npm"], "public_formats": ["npm"], "upstreams": [{"name": "npm", "format": "npm", "image_hosts": [], "kind": null, "index": null, "problem": null}], "namespaces": ["npm:@acme/*"], "login": "alice", "is_admin": false}))]
+#[schema(example = json!({"registry": "crates", "needs_token": true, "formats": ["crate", "npm"], "public_formats": ["npm"], "upstreams": [{"name": "npm", "format": "npm", "image_hosts": [], "kind": null, "index": null, "problem": null, "lacks_test_package": false}], "namespaces": ["npm:@acme/*"], "login": "alice", "is_admin": false}))]
 pub struct SetupNames {
     /// Name of the registry in cargo's configuration.
     pub registry: String,
@@ -39,4 +39,7 @@ pub struct SetupUpstream {
     pub index: Option<String>,
     /// Why the mirror cannot serve any package. Null if it can.
     pub problem: Option<String>,
+    /// True if `check` found that the upstream answers, but lacks a well-known package. It is curated, or its URL is wrong.
+    #[serde(default)]
+    pub lacks_test_package: bool,
 }

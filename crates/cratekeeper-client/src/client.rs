@@ -4,6 +4,7 @@ pub(crate) mod as_client;
 pub(crate) mod as_if_at;
 mod call;
 mod caller_token;
+mod cargo_files;
 mod cargo_login;
 mod connection;
 mod hints;
@@ -16,7 +17,10 @@ use anyhow::{Context, anyhow, bail};
 pub use call::Call;
 pub(crate) use call::{LARGE_UPLOAD_TIMEOUT, NO_TIMEOUT};
 pub(crate) use caller_token::{CallerToken, token_in};
-pub(crate) use cargo_login::{CargoFiles, ENV_PROVIDER, TOKENS, cargo_variable, is_alike};
+pub(crate) use cargo_files::{
+    CargoFiles, Definition, REGISTRIES, SOURCES, cargo_variable, file_in, is_alike, is_same_url,
+};
+pub(crate) use cargo_login::{TOKENS, env_marker};
 use connection::{authorities, base, built};
 pub use connection::{http_client, http_client_trusting, in_time};
 use cratekeeper_api::Me;

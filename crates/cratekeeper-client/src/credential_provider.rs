@@ -4,16 +4,17 @@ use std::io;
 
 use anyhow::Context;
 use console::Term;
-use cratekeeper_formats::client_settings::{Setting, SettingsFile, Value};
+use cratekeeper_formats::client_settings::SettingsFile;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::client::{CargoFiles, TOKENS, token_in};
+use crate::client::{CargoFiles, cargo_variable, token_in};
 use crate::print::{line, note};
+use crate::setup::cargo_tokens::{PRINT_FLAG, token_setting};
 use crate::user_settings::{Access, Locations, copy_with, encode, write_atomically};
 
 /// The only argument with which cargo starts a provider.
-pub(crate) const FLAG: &str = "--cargo-plugin";
+const PLUGIN_FLAG: &str = "--cargo-plugin";
 
 #[derive(Deserialize)]
 struct Request {
@@ -28,8 +29,26 @@ struct RequestedRegistry {
     index_url: String,
 }
 
+/// Returns `None` unless this process was started as a provider.
+pub(crate) fn run() -> Option<anyhow::Result<()>> {
+    let has_only = |flag| std::env::args_os().skip(1).eq([flag]);
+    has_only(PLUGIN_FLAG).then(serve).or_else(|| has_only(PRINT_FLAG).then(print_token))
+}
+
+fn print_token() -> anyhow::Result<()> {
+    let index = std::env::var("CARGO_REGISTRY_INDEX_URL")
+        .context("cannot read CARGO_REGISTRY_INDEX_URL")?;
+    let found = CargoFiles::here().token_for_provider(&index);
+    line(
+        found
+            .with_context(|| format!("there is no token for {index}. Run `cratekeeper login`"))?
+            .token,
+    );
+    Ok(())
+}
+
 /// Speaks version 1 of cargo's protocol, until cargo closes standard input.
-pub(crate) fn run() -> anyhow::Result<()> {
+fn serve() -> anyhow::Result<()> {
     line(r#"{"v":[1]}"#);
     for request in io::stdin().lines() {
         let response = respond(&request?).unwrap_or_else(
@@ -47,17 +66,24 @@ fn respond(text: &str) -> anyhow::Result<Json> {
 
     Ok(match (request.kind.as_str(), CargoFiles::here().token_for_provider(index)) {
         ("get" | "logout", None) => json!({"Err": {"kind": "not-found"}}),
-        ("get", Some(token)) => {
-            json!({"Ok": {"kind": "get", "token": token, "cache": "session", "operation_independent": true}})
+        ("get", Some(found)) => {
+            // cargo has just warned that it ignores this variable.
+            if found.is_from_variable {
+                note(format!(
+                    "note: that provider uses the token in `{}`",
+                    cargo_variable(&found.registry, "TOKEN")
+                ));
+            }
+            json!({"Ok": {"kind": "get", "token": found.token, "cache": "session", "operation_independent": true}})
         }
         ("login", _) => {
             let typed = request.token.map_or_else(|| ask(index), Ok)?;
-            store(index, Value::Text(token_in(&typed)?.context("the token is empty")?))?;
+            store(index, Some(&token_in(&typed)?.context("the token is empty")?))?;
             note(format!("Saved the token for {index}"));
             json!({"Ok": {"kind": "login"}})
         }
         ("logout", _) => {
-            store(index, Value::Absent)?;
+            store(index, None)?;
             note(format!("Removed the token for {index}. It is not revoked."));
             json!({"Ok": {"kind": "logout"}})
         }
@@ -70,12 +96,10 @@ fn ask(index: &str) -> io::Result<String> {
     Term::stderr().read_secure_line()
 }
 
-fn store(index: &str, value: Value) -> anyhow::Result<()> {
+fn store(index: &str, token: Option<&str>) -> anyhow::Result<()> {
     let locations = Locations::here()?;
     let file = SettingsFile::CargoCredentials;
-    let key = vec![TOKENS.to_owned(), index.to_owned()];
-    let (editor, _) =
-        copy_with(&locations, file, &[Setting { file, key, value, has_token: true }])?;
+    let (editor, _) = copy_with(&locations, file, &[token_setting(index, token)])?;
 
     let path = locations.path(file);
     write_atomically(&path, &encode(editor.text()), Access::Private)

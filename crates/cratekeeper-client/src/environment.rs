@@ -2,7 +2,6 @@
 
 mod identity;
 mod overlay;
-mod projects;
 mod shell;
 mod variables;
 
@@ -12,7 +11,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use cratekeeper_formats::client_settings::Registry;
+use cratekeeper_formats::client_settings::{Client, Registry};
 use tempfile::TempDir;
 
 use self::shell::Shell;
@@ -83,8 +82,8 @@ async fn connect(shell: Shell, global: &Global) -> anyhow::Result<()> {
     for text in &variables.notes {
         note(format!("note: {text}"));
     }
-    note(summary(&api, &connection.registry, secret.is_some()));
-    if variables.lacks_cargo {
+    note(summary(&connection.registry, secret.is_some()));
+    if variables.lacks_cargo && variables.concerns(Client::Cargo) {
         note("warning: cargo still uses another registry. The notes above show why.");
     }
     if matches!(shell, Shell::Github) {
@@ -105,20 +104,16 @@ fn must_have_token(api: &Api, connection: &Connection) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn summary(api: &Api, registry: &Registry, has_token: bool) -> String {
+fn summary(registry: &Registry, has_token: bool) -> String {
     let (url, login) = (registry.url(), registry.login());
-    let mut text = if has_token {
+    if has_token {
         format!("Package managers now use {url}, as {login}.")
     } else {
         format!(
             "Package managers now use {url}, without a token, so a recall cannot name this project. {}.",
             identity::ADVICE
         )
-    };
-    if let Some(file) = api.ca_file() {
-        text += &format!(" They must trust the CA in {}, too.", file.display());
     }
-    text
 }
 
 /// Creates a folder that only the user can open. GitHub deletes its own after the job.

@@ -13,10 +13,12 @@ use reqwest::StatusCode;
 use serde_json::json;
 use url::Url;
 
-use crate::client::{Api, CallerToken, StoredLogin, server_url, status};
+use crate::client::{
+    Api, CallerToken, CargoFiles, StoredLogin, cargo_variable, server_url, status,
+};
 use crate::global::Global;
 use crate::print::{self, line, note};
-use crate::setup::Record;
+use crate::setup::{Record, cargo_tokens};
 use crate::user_settings::{Locations, git_repository, resolve};
 
 #[derive(Debug, Args)]
@@ -82,9 +84,10 @@ pub(crate) async fn login(
         record.keep_login(other)?;
     }
     login.write(&file)?;
+    let has_cargo = cargo_tokens::renew(&login).inspect_err(warn_of_cargo).unwrap_or(false);
 
     print::answer(global.output, &serde_json::to_value(&me)?, || {
-        line(welcome(&me, api.url(), &file));
+        line(welcome(&me, api.url(), &file, has_cargo));
     });
     if let Some(replaced) = replaced.filter(|it| it.token != login.token) {
         let server = replaced.server;
@@ -92,7 +95,7 @@ pub(crate) async fn login(
             "The token of your last login was not revoked. You can do that at {server}/me."
         ));
     }
-    warn_of_variables(&login);
+    warn_of_variables(&login, &api.index_url());
     Ok(())
 }
 
@@ -106,21 +109,36 @@ fn must_be_plain(server: &Url) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn welcome(me: &Me, url: &str, file: &Path) -> String {
+fn welcome(me: &Me, url: &str, file: &Path, has_cargo: bool) -> String {
     let (account, file) = (me.account.login.escape_debug(), file.display());
-    format!(
-        "Logged in to {url} as {account}. The token is in {file}.\nNext, connect your package managers: cratekeeper setup"
-    )
+    let next = if has_cargo {
+        "cargo now uses it, too. To renew it for other package managers"
+    } else {
+        "Next, connect your package managers"
+    };
+    format!("Logged in to {url} as {account}. The token is in {file}.\n{next}: cratekeeper setup")
+}
+
+fn warn_of_cargo(error: &anyhow::Error) {
+    note(format!("warning: cargo keeps its old token: {error:#}"));
 }
 
 /// Without this, a login would seem to have no effect.
-fn warn_of_variables(login: &StoredLogin) {
+fn warn_of_variables(login: &StoredLogin, index: &str) {
     let value = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
     let is_other = |text: String| !server_url(&text).is_ok_and(|url| login.is_for(&url));
     for name in ["CRATEKEEPER_SERVER", "CRATEKEEPER_TOKEN", "CRATEKEEPER_TOKEN_FILE"] {
         if value(name).is_some_and(is_other) {
             note(format!("warning: commands prefer {name} to this login. Unset it"));
         }
+    }
+    if let Some(passed) =
+        CargoFiles::here().passed_token(index).filter(|it| it.token != login.token)
+    {
+        let name = cargo_variable(&passed.registry, "TOKEN");
+        note(format!(
+            "warning: cargo prefers {name} to this login. Unset it, or run `cratekeeper env` again"
+        ));
     }
 }
 
@@ -153,6 +171,7 @@ pub(crate) async fn logout(global: &Global) -> anyhow::Result<()> {
         ),
     };
 
+    cargo_tokens::forget(&login).unwrap_or_else(|error| warn_of_cargo(&error));
     let server = &login.server;
     let revocation = revoke(&login, global).await.with_context(|| {
         format!("the login is deleted, but its token is not revoked. Revoke it at {server}/me")

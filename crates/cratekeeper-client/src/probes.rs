@@ -14,6 +14,7 @@ use futures::future::join_all;
 
 use self::fence::Fence;
 use self::outcome::Outcome;
+pub(crate) use self::programs::find_program;
 use self::run::Folder;
 use crate::terminal;
 

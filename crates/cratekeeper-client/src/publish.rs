@@ -1,5 +1,6 @@
 //! `cratekeeper publish`: publishes all crates of a workspace in one step. cargo packages and verifies them.
 
+mod destination;
 mod same_files;
 mod workspace;
 
@@ -10,18 +11,24 @@ use anyhow::{Context, anyhow, bail};
 use bytes::Bytes;
 use clap::Args;
 use cratekeeper_api::{PackedVersion, PublishResponse, Version};
+use cratekeeper_domain::words::some_of;
 use reqwest::StatusCode;
 use serde_json::json;
 
-use self::same_files::has_same_files;
+use self::destination::Destination;
+use self::same_files::differences;
 use self::workspace::{Member, Workspace};
 use super::smoke::frame;
 use super::{Output, print};
 use crate::client::{Api, Retry, if_found, parse, status};
 
-#[derive(Debug, Default, Args)]
+/// Maximum number of changed files that an error names.
+const NAMED_FILES_MAX: usize = 10;
+
+#[derive(Debug, Args)]
 pub(super) struct PublishArguments {
-    /// Name of the registry in cargo's configuration. Default: the one in `publish` of the manifests.
+    /// Name of the registry in cargo's configuration. It must be the one that this command calls. Default: cargo's default registry, or the one in
+    /// `publish` of the manifests.
     #[arg(long, value_name = "NAME")]
     registry: Option<String>,
     /// Crate to publish; may be repeated. Default: all crates of the workspace.
@@ -55,8 +62,6 @@ pub(super) async fn run(
     api: &Api,
     output: Output,
 ) -> anyhow::Result<()> {
-    let workspace = Workspace::read(&arguments)?;
-    let members = workspace.members(&arguments)?;
     let mut warnings = Vec::new();
     let may_ask = match may_publish(api).await {
         Err(error) if arguments.dry_run && lacks_permission(&error, api) => {
@@ -67,10 +72,15 @@ pub(super) async fn run(
         }
         asked => asked.map(|()| true)?,
     };
+
+    let destination = Destination::find(api, arguments.registry.as_deref()).await?;
+    let workspace = Workspace::read(&arguments, destination)?;
+    let members = workspace.members(&arguments)?;
     // Their files show which versions are published already. For that, nothing has to be built or resolved.
     workspace.package(&members, &arguments, false)?;
     let (new, known) = compare_all(members, &workspace, api).await?;
     if !new.is_empty() {
+        workspace.check_dependencies(&new)?;
         // The registry can reject a crate for reasons that cargo does not know. It should not do so only after a long build.
         if may_ask && (arguments.dry_run || !arguments.no_verify) {
             warnings = send(&new, &workspace, api, true).await?;
@@ -86,11 +96,12 @@ pub(super) async fn run(
         (true, true) => "publishable",
         (true, false) => "packaged",
     };
-    let answer = json!({ outcome: new, "already_published": known, "warnings": warnings });
+    let answer = json!({ "registry": api.url(), outcome: new, "already_published": known, "warnings": warnings });
     print::answer(output, &answer, || {
         for warning in &warnings {
             print::note(format!("warning: {warning}"));
         }
+        print::line(format!("Registry: {}", api.url()));
         report(&new, &known, outcome);
     });
     Ok(())
@@ -155,11 +166,13 @@ async fn compare(member: &Member, workspace: &Workspace, api: &Api) -> anyhow::R
     let published =
         api.get(&["crates", name, version, "download"]).retry(Retry::OUTAGES).bytes().await;
     let published = published.with_context(|| format!("cannot download {member}"))?;
-    if has_same_files(&workspace.tarball(member)?, &published)? {
+    let changes = differences(&workspace.tarball(member)?, &published)?;
+    if changes.is_empty() {
         return Ok(Comparison::Same);
     }
     Ok(Comparison::Conflict(format!(
-        "it is already published with other files. Raise its version, or add `--exclude {name}`"
+        "it is already published with other files: {}. Raise its version, or add `--exclude {name}`",
+        some_of(changes, NAMED_FILES_MAX)
     )))
 }
 
@@ -175,7 +188,7 @@ async fn send(
         let packed = PackedVersion {
             name: member.name.clone(),
             vers: member.version.clone(),
-            index_url: api.index_url(),
+            index_url: workspace.destination.index.clone(),
         };
         let packed = serde_json::to_value(packed)?;
         body.extend(frame(&packed, &workspace.tarball(member)?));

@@ -1,5 +1,7 @@
 //! The command `setup`: connects the clients on this computer to the registry, or takes that back.
 
+mod cargo;
+pub(crate) mod cargo_tokens;
 mod draft;
 mod plan;
 mod record;
@@ -55,8 +57,8 @@ pub(crate) async fn run(arguments: SetupArguments, global: &Global) -> anyhow::R
         return record.undo(&locations);
     }
 
-    let Connection { registry, token, is_admin } =
-        fetch(&global.api()?, &[("check", true.to_string())]).await?;
+    let connection = fetch(&global.api()?, &[("check", true.to_string())]).await?;
+    let Connection { registry, token, is_admin, .. } = &connection;
     let clients = choose(&arguments).await?;
 
     line(format!("Connecting this computer to {}", registry.url()));
@@ -72,16 +74,16 @@ pub(crate) async fn run(arguments: SetupArguments, global: &Global) -> anyhow::R
             "You are not logged in, so the clients get no token. To change that, run `cratekeeper login` first.",
         );
     }
-    let mut plan = Plan::new(&locations, &record, &registry, token.as_ref(), arguments.yes);
+    let mut plan = Plan::new(&locations, &record, &connection, arguments.yes);
     for client in clients {
         plan.add(client)?;
     }
-    plan.warn(is_admin);
-    write(&plan, &locations, &registry, arguments.yes)?;
-    explain_rustup(&registry);
+    plan.warn(*is_admin);
+    write(&plan, &locations, registry, arguments.yes)?;
+    explain_rustup(registry);
 
     let checked =
-        if arguments.no_check { Ok(()) } else { probes::prove(&registry, plan.connected()).await };
+        if arguments.no_check { Ok(()) } else { probes::prove(registry, plan.connected()).await };
     let skipped = Vec::from_iter(plan.skipped().iter().map(|client| client.name()));
     ensure!(skipped.is_empty(), "not connected: {}. The lines above show why", skipped.join(", "));
     checked

@@ -1,10 +1,12 @@
 //! The settings files of the user's clients: where they are, what they need, and how they are written.
 
 mod bypasses;
-pub(crate) mod cargo;
 mod disk;
 mod locations;
 mod maven;
+mod projects;
+
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
 use cratekeeper_api::SetupNames;
@@ -15,6 +17,7 @@ use cratekeeper_formats::settings_editor::{Editor, Syntax};
 pub(crate) use self::bypasses::{CREDENTIALS, complete, is_url, outside_of_files};
 pub(crate) use self::disk::{Access, encode, git_repository, read, resolve, write_atomically};
 pub(crate) use self::locations::{CARGO_HOMES, Locations};
+pub(crate) use self::projects::Projects;
 use crate::client::Api;
 use crate::passwords::without_passwords;
 
@@ -22,6 +25,7 @@ use crate::passwords::without_passwords;
 pub(crate) struct Connection {
     pub(crate) registry: Registry,
     pub(crate) token: Option<Token>,
+    pub(crate) ca_file: Option<PathBuf>,
     /// True if the token has the scope `admin`.
     pub(crate) is_admin: bool,
 }
@@ -34,13 +38,20 @@ pub(crate) async fn fetch(api: &Api, query: &[(&str, String)]) -> anyhow::Result
     Ok(Connection {
         registry: Registry::new(api.url(), &names).map_err(cause)?,
         token: accepted.map(Token::parse).transpose().map_err(cause)?,
+        ca_file: api.ca_file().map(Path::to_owned),
         is_admin: names.is_admin,
     })
 }
 
-/// Returns a sentence for each of a client's mirrors that cannot serve.
+/// Returns a sentence for each of a client's mirrors that cannot serve, or may not.
 pub(crate) fn mirror_problems(registry: &Registry, client: Client) -> Vec<String> {
     let sentences = registry.upstreams(client.format()).filter_map(|upstream| {
+        if upstream.lacks_test_package {
+            return Some(format!(
+                "Warning: the upstream of the mirror `{}` lacks a well-known package. Unless it is curated, an administrator should run `cratekeeper config check --online`.",
+                upstream.name
+            ));
+        }
         Some(format!(
             "The mirror `{}` cannot serve packages: {}. An administrator finds the cause with `cratekeeper upstream list`.",
             upstream.name,

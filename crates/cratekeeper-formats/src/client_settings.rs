@@ -100,7 +100,11 @@ impl Client {
     /// Returns the files in which the client can get settings. Those with URLs come before those with only tokens.
     pub fn files(self) -> &'static [SettingsFile] {
         match self {
-            Client::Cargo => &[SettingsFile::CargoConfig, SettingsFile::CargoCredentials],
+            Client::Cargo => &[
+                SettingsFile::CargoConfig,
+                SettingsFile::CargoAuthorities,
+                SettingsFile::CargoCredentials,
+            ],
             Client::Npm | Client::Pnpm | Client::Yarn1 => &[SettingsFile::Npmrc],
             Client::Yarn => &[SettingsFile::YarnrcYml],
             Client::Bun => &[SettingsFile::Bunfig],

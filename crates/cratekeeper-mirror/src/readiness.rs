@@ -8,14 +8,21 @@ use crate::Mirrors;
 
 const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// What stands in the way of a mirror.
+pub enum MirrorProblem {
+    /// It cannot serve. Every reader sees the text, so it names no host.
+    Unusable(&'static str),
+    /// Its upstream answers, and may have other packages.
+    NoTestPackage,
+}
+
 impl Mirrors {
-    /// Returns why the mirror with this name cannot serve. Every reader sees the text, so it names no host. Without
-    /// `may_ask`, it sends no request to the upstream.
+    /// Returns the problem of the mirror with this name. Without `may_ask`, it sends no request to the upstream.
     pub fn problem<'a>(
         &'a self,
         name: &'a str,
         may_ask: bool,
-    ) -> BoxFuture<'a, Option<&'static str>> {
+    ) -> BoxFuture<'a, Option<MirrorProblem>> {
         Box::pin(async move {
             let (upstream, space) = match self.get(name) {
                 Some(mirror) => (&mirror.upstream, mirror.space()),
@@ -23,7 +30,9 @@ impl Mirrors {
             };
 
             if self.osv.ready(upstream.format()).await.is_err() {
-                return Some("it has not read its advisories yet, so it cannot recognize malware");
+                return Some(MirrorProblem::Unusable(
+                    "it has not read its advisories yet, so it cannot recognize malware",
+                ));
             }
             // A mirror with cached files is useful in an outage, too.
             if upstream.is_offline() || space.stored_bytes > 0 {
@@ -32,11 +41,15 @@ impl Mirrors {
 
             let health = upstream.health();
             let is_reachable = if may_ask {
-                matches!(tokio::time::timeout(CHECK_TIMEOUT, upstream.check()).await, Ok(Ok(())))
+                match tokio::time::timeout(CHECK_TIMEOUT, upstream.probe()).await {
+                    Ok(Ok(warning)) => return warning.map(|_| MirrorProblem::NoTestPackage),
+                    _ => false,
+                }
             } else {
                 health.last_contact.is_some() || health.failures == 0
             };
-            (!is_reachable).then_some("it gets no usable answer from its upstream")
+            (!is_reachable)
+                .then_some(MirrorProblem::Unusable("it gets no usable answer from its upstream"))
         })
     }
 }

@@ -19,6 +19,11 @@ const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
 impl Upstream {
     /// Reads `config.json` and checks that the node may send requests to the download host. For operators who check a configuration.
     pub fn check(&self) -> BoxFuture<'_, Result<(), Fault>> {
+        Box::pin(async move { self.probe().await?.map_or(Ok(()), |it| Err(Fault::Unusable(it))) })
+    }
+
+    /// Like [`Upstream::check`], but only returns a warning if the upstream lacks the test package, as a curated one can.
+    pub fn probe(&self) -> BoxFuture<'_, Result<Option<String>, Fault>> {
         Box::pin(async move {
             match self.format() {
                 Format::Crate => {}
@@ -30,56 +35,59 @@ impl Upstream {
                 }
                 Format::Go => return self.check_file("golang.org/x/text/@v/list", "v0.").await,
                 Format::Gem => return self.check_file("info/rake", "checksum:").await,
-                Format::Image => return self.check_images().await,
+                Format::Image => return self.check_images().await.map(|()| None),
                 Format::File => return self.check_plain().await,
             }
             let downloads = self.read_downloads().await?;
             let url = downloads.url("example", "1.0.0", &Checksum([0; 32]))?;
             match self.shared.hosts.route(&url) {
-                Some(_) => Ok(()),
+                Some(_) => Ok(None),
                 None => Err(Fault::forbidden(&url, self.shared.advice)),
             }
         })
     }
 
     /// Sends the request of `npm ping`. Some registries return 404 for it, as a wrong URL does, so these must have a well-known package.
-    async fn check_npm(&self) -> Result<(), Fault> {
+    async fn check_npm(&self) -> Result<Option<String>, Fault> {
         if self.small_json("-/ping").await?.is_none()
             && matches!(self.document("ms", None).await?, DocumentAnswer::Missing)
         {
             let problem = "the upstream returned 404 for `npm ping` and for the package `ms`. Set `index` to what `npm config get registry` prints";
-            return Err(Fault::Unusable(problem.to_owned()));
+            return Ok(Some(problem.to_owned()));
         }
-        Ok(())
+        Ok(None)
     }
 
     /// The list of all names would be too large, so this asks for a package in `packages`, or else for a well-known one.
-    async fn check_python(&self) -> Result<(), Fault> {
+    async fn check_python(&self) -> Result<Option<String>, Fault> {
         let named = self.packages().iter().find(|it| !it.contains('*'));
         let name = named.map_or("pip", String::as_str);
         match self.document(name, None).await {
             Ok(DocumentAnswer::Missing) | Err(Fault::Missing) if self.fit(name).is_some() => {
-                Err(Fault::Unusable(format!(
+                Ok(Some(format!(
                     "the upstream returned 404 for the package `{name}`. Set `index` to the index URL of pip, which usually ends with `/simple/`"
                 )))
             }
-            Ok(_) | Err(Fault::Missing) => Ok(()),
+            Ok(_) | Err(Fault::Missing) => Ok(None),
             Err(fault) => Err(fault),
         }
     }
 
     /// Asks for a file that every public registry of the format has. Further Maven repositories need not have it.
-    pub(crate) async fn check_file(&self, path: &str, content: &str) -> Result<(), Fault> {
-        let answer = match self.get_small(path).await? {
-            Some(file) if String::from_utf8_lossy(&file.body).contains(content) => return Ok(()),
-            None if !self.packages().is_empty() => return Ok(()),
-            Some(_) => "other content, such as a login page,",
-            None => "404",
-        };
+    pub(crate) async fn check_file(
+        &self,
+        path: &str,
+        content: &str,
+    ) -> Result<Option<String>, Fault> {
         let expected = self.format().facts().expected_index;
-        Err(Fault::Unusable(format!(
-            "the upstream returned {answer} for `{path}`. Set `index` to {expected}"
-        )))
+        let describe = |answer| {
+            format!("the upstream returned {answer} for `{path}`. Set `index` to {expected}")
+        };
+        match self.get_small(path).await? {
+            Some(file) if String::from_utf8_lossy(&file.body).contains(content) => Ok(None),
+            Some(_) => Err(Fault::Unusable(describe("other content, such as a login page,"))),
+            None => Ok(self.packages().is_empty().then(|| describe("404"))),
+        }
     }
 
     /// Reads `config.json` unless it is known, and so opens a connection. Then the first index file and the first tarball arrive sooner.

@@ -124,7 +124,7 @@ impl Upstream {
     }
 
     /// Only upstreams of rustup have a file in common. Of others, this requests the index, although many servers do not list their folders.
-    pub(crate) async fn check_plain(&self) -> Result<(), Fault> {
+    pub(crate) async fn check_plain(&self) -> Result<Option<String>, Fault> {
         if self.file_kind() == Some(FileKind::Rustup) {
             let path = "dist/channel-rust-stable.toml.sha256";
             return self.check_file(path, "channel-rust-").await;
@@ -133,7 +133,7 @@ impl Upstream {
         let answer = self.get(Resource::Metadata, index, HeaderMap::new()).await?;
         match answer.response.status().as_u16() {
             401 | 407 => Err(answer.refused()),
-            _ => Ok(()),
+            _ => Ok(None),
         }
     }
 

@@ -130,6 +130,7 @@ pub async fn no_route(pages: Arc<PageState>, request: Request) -> Response {
         not_served(format)
     } else {
         let advice = index::without_index_path(app, path);
+        let advice = advice.or_else(|| index::answer_read_only_api(app, path));
         let advice = advice.or_else(|| without_maven_path(app, path));
         let advice = advice.or_else(|| without_python_path(app, &request));
         if let Some(advice) = advice.or_else(|| without_go_path(app, path)) {

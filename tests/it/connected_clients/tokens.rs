@@ -42,6 +42,8 @@ async fn cargo_tells_two_registries_with_one_name_apart() {
 
     user.write(".cargo/config.toml", cargo_registry("crates", &other.url()));
     user.write(".cargo/credentials.toml", "[registries.crates]\ntoken = 'first'\n");
+    user.refused(&format!("CARGO_REGISTRIES_CRATES_TOKEN=first {SETUP} cargo"), &["Unset it"])
+        .await;
     user.ok(&format!(r#"mkdir bin; ln -s "$PROGRAM" bin; PATH="$HOME/bin:$PATH" {SETUP} cargo"#))
         .await;
     user.refused("cd theirs; cargo fetch", &["no token found"]).await;
@@ -49,10 +51,13 @@ async fn cargo_tells_two_registries_with_one_name_apart() {
 
     let login = "cargo login --registry crates";
     user.refused(&format!("cd theirs; echo second | {login}; cargo fetch"), &["401"]).await;
-    user.ok("cd ours; export CARGO_REGISTRIES_CRATES_TOKEN=first; cargo update; env -u CRATEKEEPER_TOKEN $PROGRAM account list").await;
+    user.ok("cd ours; cargo update; env -u CRATEKEEPER_TOKEN $PROGRAM account list").await;
     user.refused("cd ours; cargo logout --registry crates; cargo update", &["no token found"])
         .await;
     user.ok(&format!("cd ours; echo $CRATEKEEPER_TOKEN | {login}; cargo update")).await;
+
+    let renew = "cd theirs; echo $CRATEKEEPER_TOKEN | $PROGRAM login; cargo fetch";
+    user.refused(renew, &["cargo now uses it", "401"]).await;
 
     user.refused(&format!("{UNDO}; cd theirs; cargo fetch"), &["401"]).await;
     assert_eq!(received(&other), ["second", "first"]);

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 
-use super::cargo_login::{CargoFiles, CargoToken};
+use super::cargo_files::CargoFiles;
+use super::cargo_login::CargoToken;
 use crate::text_file::read_text;
 
 /// Where the token comes from.

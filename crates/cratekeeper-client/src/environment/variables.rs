@@ -16,13 +16,12 @@ use toml::Table;
 
 use super::identity::{is_exchanged, is_of_job};
 use super::overlay::link_missing;
-use super::projects::Projects;
 use super::shell::Values;
 use crate::client::Api;
 use crate::probes::is_installed;
 use crate::text_file::read_text;
 use crate::user_settings::{
-    Access, Connection, Locations, copy_with, encode, mirror_problems, write_atomically,
+    Access, Connection, Locations, Projects, copy_with, encode, mirror_problems, write_atomically,
 };
 
 /// Gradle compiles its scripts into a cache that CI systems save, so they must not contain the token.
@@ -35,6 +34,8 @@ pub(super) struct Variables<'a> {
     connection: &'a Connection,
     api: &'a Api,
     projects: Projects,
+    /// Only these get notes. Runners have many clients that a job never starts.
+    needed: Vec<Client>,
     pub(super) values: Values,
     /// What can still bypass the registry.
     pub(super) notes: BTreeSet<String>,
@@ -70,12 +71,14 @@ impl<'a> Variables<'a> {
         connection: &'a Connection,
         api: &'a Api,
     ) -> Variables<'a> {
+        let projects = Projects::around(&env::current_dir().unwrap_or_default());
         Variables {
             locations,
             folder,
             connection,
             api,
-            projects: Projects::around(&env::current_dir().unwrap_or_default()),
+            needed: projects.clients(),
+            projects,
             values: Values::new(),
             notes: BTreeSet::new(),
             lacks_cargo: false,
@@ -101,6 +104,14 @@ impl<'a> Variables<'a> {
                     settings.push(setting);
                 }
             }
+            if !self.concerns(client) {
+                continue;
+            }
+            if let Some(file) =
+                self.api.ca_file().filter(|_| client != Client::Cargo || cfg!(windows))
+            {
+                self.notes.insert(format!("Your clients must trust the CA in {}.", file.display()));
+            }
             // The client is connected all the same, because a job must not bypass the rules.
             self.notes.extend(mirror_problems(registry, client));
             if misses_mirror || self.is_used(client) {
@@ -110,10 +121,12 @@ impl<'a> Variables<'a> {
 
         for (file, settings) in files {
             let mut clients = Client::ALL.into_iter().filter(|it| it.files().contains(&file));
+            let is_needed = clients.clone().any(|client| self.concerns(client));
             let is_used = clients.any(|client| self.is_used(client));
             let earlier_notes = self.notes.clone();
             match self.connect(&FileSettings { file, settings }) {
                 Err(error) if is_used => return Err(error),
+                _ if !is_needed => self.notes = earlier_notes,
                 Err(error) => {
                     self.notes.insert(format!(
                         "A client that this job lacks is not connected: {error:#}."
@@ -143,6 +156,10 @@ impl<'a> Variables<'a> {
         }
     }
 
+    pub(super) fn concerns(&self, client: Client) -> bool {
+        self.needed.contains(&client)
+    }
+
     fn is_used(&self, client: Client) -> bool {
         let wrappers: &[&str] = match client {
             Client::Maven => &["mvnw"],
@@ -154,8 +171,8 @@ impl<'a> Variables<'a> {
 
     fn connect(&mut self, needs: &FileSettings) -> anyhow::Result<()> {
         match needs.file {
-            SettingsFile::CargoConfig => self.cargo(needs),
-            SettingsFile::CargoCredentials => Ok(()),
+            SettingsFile::CargoConfig => self.cargo(),
+            SettingsFile::CargoCredentials | SettingsFile::CargoAuthorities => Ok(()),
             SettingsFile::Npmrc => self.npm(needs),
             SettingsFile::YarnrcYml => self.yarn(needs),
             SettingsFile::Bunfig => self.bun(needs),
@@ -192,7 +209,7 @@ impl<'a> Variables<'a> {
         let variables = rustup_variables(registry, token.filter(|_| registry.needs_token()));
         if !registry.needs_token() || self.api.token().is_some_and(is_of_job) {
             variables.iter().for_each(|(name, url)| self.set(name, url));
-        } else if !variables.is_empty() {
+        } else if !variables.is_empty() && self.concerns(Client::Cargo) {
             let text = "rustup is not connected, because it would print your token in its errors. It gets only the short-lived token of a job.";
             self.notes.insert(text.to_owned());
         }

@@ -29,8 +29,12 @@ pub(super) fn find(client: Client) -> Option<PathBuf> {
         Client::Docker => &["docker"],
         Client::Podman => &["podman"],
     };
+    names.iter().find_map(|name| find_program(name))
+}
+
+pub(crate) fn find_program(name: &str) -> Option<PathBuf> {
     let folders: Vec<PathBuf> = env::split_paths(&env::var_os("PATH")?).collect();
-    names.iter().find_map(|name| find_in(&folders, name))
+    find_in(&folders, name)
 }
 
 /// Skips relative folders, because they belong to the current project.

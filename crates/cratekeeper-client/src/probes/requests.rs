@@ -20,7 +20,7 @@ pub(super) fn of(client: Client, registry: &Registry, folder: &Path) -> Option<I
 
     let cache = folder.join("cache");
     Some(match client {
-        Client::Cargo => cargo(registry).variable("CARGO_TARGET_DIR", cache),
+        Client::Cargo => cargo(registry, folder).variable("CARGO_TARGET_DIR", cache),
         Client::Npm => javascript(
             "install --no-audit --fetch-retries=0 --no-update-notifier --cache=cache",
             registry,
@@ -59,12 +59,12 @@ pub(super) fn of(client: Client, registry: &Registry, folder: &Path) -> Option<I
     })
 }
 
-fn cargo(registry: &Registry) -> Invocation {
+fn cargo(registry: &Registry, folder: &Path) -> Invocation {
     let source = if registry.serves_public(Format::Crate) {
         String::new()
     } else {
         let index = format!("sparse+{}", registry.index_url(Format::Crate));
-        let known = CargoFiles::here().outside_of_projects().name_of(&index);
+        let known = CargoFiles::at(folder).name_of(&index);
         format!(", registry = '{}'", known.as_deref().unwrap_or(registry.name()))
     };
     let manifest = format!(

@@ -1,7 +1,7 @@
 //! Compares two tarballs of the same version. Even if nothing has changed, their bytes can differ: they name the commit, and the versions in the
 //! lock file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
 use anyhow::Context;
@@ -19,13 +19,32 @@ const TARGETS: [&str; 5] = ["lib", "bin", "example", "test", "bench"];
 const TARGET_KEYS: [&str; 7] =
     ["autobenches", "autobins", "autoexamples", "autolib", "autotests", "build", "readme"];
 
-pub(super) fn has_same_files(packed: &[u8], published: &[u8]) -> anyhow::Result<bool> {
+/// Returns the files that differ, such as `src/lib.rs (changed)`.
+pub(super) fn differences(packed: &[u8], published: &[u8]) -> anyhow::Result<Vec<String>> {
     let packed = Contents::read(packed).context("cannot read the tarball of cargo")?;
     let published = Contents::read(published).context("cannot read the published tarball")?;
-    Ok(packed == published)
+
+    let mut changes = Vec::new();
+    if packed.manifest != published.manifest {
+        changes.push(format!("{MANIFEST} (changed)"));
+    }
+    for path in BTreeSet::from_iter(packed.files.keys().chain(published.files.keys())) {
+        let change = match (published.files.get(path), packed.files.get(path)) {
+            (old, new) if old == new => continue,
+            (None, _) => "new",
+            (_, None) => "removed",
+            _ => "changed",
+        };
+        // cargo packs the user's manifest under this name.
+        let name = String::from_utf8_lossy(path).replace("Cargo.toml.orig", MANIFEST);
+        let described = format!("{} ({change})", name.escape_debug());
+        if changes.first() != Some(&described) {
+            changes.push(described);
+        }
+    }
+    Ok(changes)
 }
 
-#[derive(Debug, PartialEq)]
 struct Contents {
     /// By their paths in the package.
     files: BTreeMap<Vec<u8>, Checksum>,
@@ -99,12 +118,15 @@ mod tests {
         let manifest = "# By cargo.\n[package]\nautolib = false\nname = \"foo\"\n[lib]\nname = \"foo\"\n[dependencies]\nbar = \"1\"\n";
         let with = |manifest: &str, path: &str, text: &str| {
             let packed = tarball(&[(path, text), ("Cargo.toml", manifest)]);
-            has_same_files(&packed, &published).expect("readable")
+            differences(&packed, &published).expect("readable").join(", ")
         };
-        assert!(with(manifest, "src/lib.rs", "//! One."));
-        assert!(!with(manifest, "src/lib.rs", "//! Two."));
-        assert!(!with(manifest, "src/main.rs", "//! One."));
+        assert_eq!(with(manifest, "src/lib.rs", "//! One."), "");
+        assert_eq!(with(manifest, "src/lib.rs", "//! Two."), "src/lib.rs (changed)");
+        assert_eq!(
+            with(manifest, "src/main.rs", "//! One."),
+            "src/lib.rs (removed), src/main.rs (new)"
+        );
         let other = manifest.replace("bar = \"1\"", "bar = \"2\"");
-        assert!(!with(&other, "src/lib.rs", "//! One."));
+        assert_eq!(with(&other, "src/lib.rs", "//! One."), "Cargo.toml (changed)");
     }
 }

@@ -6,18 +6,27 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, anyhow, bail, ensure};
+use cratekeeper_formats::client_settings::CRATES_IO;
 use serde::{Deserialize, Serialize};
+use tempfile::TempDir;
 
 use super::PublishArguments;
+use super::destination::Destination;
+use crate::passwords::without_passwords;
+use crate::print::note;
+use crate::text_file::read_text;
 
 /// First minor version of cargo 1 that packages crates which depend on each other.
 const CARGO_MINOR_MIN: u64 = 90;
-/// Name of crates.io in cargo's configuration.
-const CRATES_IO: &str = "crates-io";
+
+pub(super) struct Workspace {
+    metadata: Metadata,
+    pub(super) destination: Destination,
+}
 
 /// The part of the output of `cargo metadata` that is needed here.
 #[derive(Debug, Deserialize)]
-pub(super) struct Workspace {
+struct Metadata {
     packages: Vec<Package>,
     target_directory: PathBuf,
 }
@@ -28,13 +37,29 @@ struct Package {
     member: Member,
     /// Registries to which it may be published. `None` means any.
     publish: Option<Vec<String>>,
+    dependencies: Vec<Dependency>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Dependency {
+    name: String,
+    req: String,
+    kind: Option<String>,
+    path: Option<PathBuf>,
+    registry: Option<String>,
 }
 
 /// A crate of the workspace.
-#[derive(Debug, Clone, Deserialize, Serialize)]
+#[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
 pub(super) struct Member {
     pub(super) name: String,
     pub(super) version: String,
+}
+
+impl Member {
+    fn tarball_in(&self, target: &Path) -> PathBuf {
+        target.join("package").join(format!("{}-{}.crate", self.name, self.version))
+    }
 }
 
 impl Display for Member {
@@ -44,7 +69,10 @@ impl Display for Member {
 }
 
 impl Workspace {
-    pub(super) fn read(arguments: &PublishArguments) -> anyhow::Result<Workspace> {
+    pub(super) fn read(
+        arguments: &PublishArguments,
+        destination: Destination,
+    ) -> anyhow::Result<Workspace> {
         let version = output_of(cargo().arg("--version"))?;
         ensure!(
             is_supported(&version),
@@ -54,41 +82,91 @@ impl Workspace {
         let mut command = cargo();
         command.args(["metadata", "--no-deps", "--format-version", "1"]);
         add_manifest_path(&mut command, arguments);
-        let metadata = output_of(&mut command)?;
-        serde_json::from_str(&metadata).context("cannot read the output of `cargo metadata`")
+        destination.access.configure(&mut command);
+        let metadata = serde_json::from_str(&output_of(&mut command)?)
+            .context("cannot read the output of `cargo metadata`")?;
+        Ok(Workspace { metadata, destination })
     }
 
     /// Returns the crates to publish.
     pub(super) fn members(&self, arguments: &PublishArguments) -> anyhow::Result<Vec<Member>> {
-        let PublishArguments { registry, packages: wanted, exclude, .. } = arguments;
+        let PublishArguments { packages: wanted, exclude, .. } = arguments;
         for name in wanted.iter().chain(exclude) {
             ensure!(
-                self.packages.iter().any(|it| it.member.name == *name),
+                self.metadata.packages.iter().any(|it| it.member.name == *name),
                 "the workspace has no crate `{name}`"
             );
         }
         let mut members = Vec::new();
-        for Package { member, publish } in &self.packages {
+        for Package { member, publish, .. } in &self.metadata.packages {
             let is_named = wanted.contains(&member.name);
             if exclude.contains(&member.name) || !(is_named || wanted.is_empty()) {
                 continue;
             }
-            // `publish = false` becomes an empty list. Without a name, this registry is any but crates.io.
-            let is_this = |name: &String| match registry {
-                Some(registry) => name == registry,
-                None => name != CRATES_IO,
-            };
-            if publish.as_ref().is_none_or(|names| names.iter().any(is_this)) {
-                members.push(member.clone());
-            } else if is_named {
-                bail!("cannot publish {member}: `publish` in its Cargo.toml does not allow it");
+            match self.destination.check(publish.as_deref()) {
+                Ok(()) => members.push(member.clone()),
+                Err(why) if is_named => bail!("cannot publish {member}: {why}"),
+                // `publish = false` becomes an empty list.
+                Err(_) if publish.as_ref().is_some_and(Vec::is_empty) => {}
+                Err(why) => note(without_passwords(&format!("Skipping {member}: {why}"))),
             }
         }
         ensure!(
             !members.is_empty(),
-            "there is nothing to publish: all crates of the workspace are excluded, or their `publish` in Cargo.toml does not allow it"
+            "there is nothing to publish: all crates of the workspace are excluded, or not meant for this registry"
         );
         Ok(members)
+    }
+
+    /// Fails before cargo would ask crates.io for a private name, and build what it finds there.
+    pub(super) fn check_dependencies(&self, members: &[Member]) -> anyhow::Result<()> {
+        let mut mistakes = Vec::new();
+        for (member, dependency @ Dependency { name, .. }) in self.path_dependencies(members) {
+            if dependency.registry.is_none() && !self.is_public(dependency) {
+                mistakes.push(format!("cannot publish {member}: its dependency `{name}` has no `registry`, so it would come from crates.io."));
+            }
+        }
+        mistakes.dedup();
+        ensure!(
+            mistakes.is_empty(),
+            "{}\nNext to `path`, add `registry = \"{}\"`. If the dependency is public, write `publish = [\"{CRATES_IO}\"]` in its own Cargo.toml",
+            mistakes.join("\n"),
+            self.destination.access.registry_name()
+        );
+        Ok(())
+    }
+
+    fn is_public(&self, Dependency { name, path, .. }: &Dependency) -> bool {
+        let read_outsider = || {
+            let text = read_text(&path.as_ref()?.join("Cargo.toml")).ok()?;
+            let manifest: serde_json::Value = toml::from_str(&text).ok()?;
+            Vec::deserialize(&manifest["package"]["publish"]).ok()
+        };
+        let package = self.metadata.packages.iter().find(|it| it.member.name == *name);
+        let allowed: Option<Vec<String>> =
+            package.map_or_else(read_outsider, |it| it.publish.clone());
+        allowed.is_some_and(|names| names.iter().any(|it| it == CRATES_IO))
+    }
+
+    /// Leaves out development dependencies without a version, which cargo does not publish.
+    fn path_dependencies(&self, members: &[Member]) -> Vec<(&Member, &Dependency)> {
+        let chosen = self.metadata.packages.iter().filter(|it| members.contains(&it.member));
+        chosen
+            .flat_map(|package| package.dependencies.iter().map(|it| (&package.member, it)))
+            .filter(|(_, it)| {
+                it.path.is_some() && (it.req != "*" || it.kind.as_deref() != Some("dev"))
+            })
+            .collect()
+    }
+
+    /// cargo verifies crates that depend on each other through a registry in the build directory. It keeps that registry's sources and builds
+    /// under its path, and would reuse them although the code has changed.
+    fn create_build_directory(&self, members: &[Member]) -> anyhow::Result<Option<TempDir>> {
+        let is_member = |name: &String| members.iter().any(|it| it.name == *name);
+        let is_needed = self.path_dependencies(members).iter().any(|(_, it)| is_member(&it.name));
+        let parent = self.metadata.target_directory.join("package");
+        let created = is_needed.then(|| TempDir::with_prefix_in("verify-", &parent)).transpose();
+        created.with_context(|| format!("cannot create a folder in {}", parent.display()))
     }
 
     /// Creates the tarballs of these crates. If they are `complete`, they contain a lock file, and were built unless the user does not want that.
@@ -99,7 +177,8 @@ impl Workspace {
         complete: bool,
     ) -> anyhow::Result<()> {
         let mut command = cargo();
-        command.arg("package");
+        command.args(["package", "--index", &self.destination.index]);
+        self.destination.access.authorize(&mut command);
         for member in members {
             command.args(["--package", &member.name]);
             // If the user's options choose another target directory, the tarball of an earlier run must not be published.
@@ -112,14 +191,19 @@ impl Workspace {
         if !complete {
             command.arg("--exclude-lockfile").env("CARGO_TERM_QUIET", "true");
         }
-        if !complete || arguments.no_verify {
+        let fresh = if complete && !arguments.no_verify {
+            self.create_build_directory(members)?
+        } else {
             command.arg("--no-verify");
+            None
+        };
+        if let Some(folder) = &fresh {
+            // cargo 1.90 knows only the first.
+            command
+                .envs(["CARGO_TARGET_DIR", "CARGO_BUILD_BUILD_DIR"].map(|it| (it, folder.path())));
         }
         if arguments.allow_dirty {
             command.arg("--allow-dirty");
-        }
-        if let Some(registry) = &arguments.registry {
-            command.args(["--registry", registry]);
         }
         add_manifest_path(&mut command, arguments);
         command.args(&arguments.for_cargo);
@@ -129,15 +213,16 @@ impl Workspace {
         }
         // Standard output is for the result.
         let status = command.stdout(Stdio::null()).status();
-        if status.with_context(|| cannot_run(&command))?.success() {
-            return Ok(());
-        }
-        let advice = if arguments.registry.is_none() && members.len() > 1 {
-            ". If it did not find a crate of the workspace, add `--registry` with the name that the dependency has in Cargo.toml"
-        } else {
-            ""
-        };
-        bail!("nothing was published, because cargo has failed; see above{advice}")
+        ensure!(
+            status.with_context(|| cannot_run(&command))?.success(),
+            "nothing was published, because cargo has failed; see above"
+        );
+
+        let Some(folder) = fresh else { return Ok(()) };
+        members.iter().try_for_each(|member| {
+            std::fs::rename(member.tarball_in(folder.path()), self.tarball_path(member))
+                .with_context(|| format!("cannot move the tarball of {member}"))
+        })
     }
 
     /// Reads the tarball that [`Workspace::package`] has created.
@@ -149,8 +234,8 @@ impl Workspace {
         })
     }
 
-    fn tarball_path(&self, Member { name, version }: &Member) -> PathBuf {
-        self.target_directory.join("package").join(format!("{name}-{version}.crate"))
+    fn tarball_path(&self, member: &Member) -> PathBuf {
+        member.tarball_in(&self.metadata.target_directory)
     }
 }
 
@@ -203,36 +288,5 @@ mod tests {
         ] {
             assert_eq!(is_supported(version), supported, "{version}");
         }
-    }
-
-    #[test]
-    fn only_crates_that_may_be_published_are_members() {
-        let metadata = r#"{"target_directory": "/t", "packages": [
-            {"name": "a", "version": "1.0.0", "publish": null, "id": "a"},
-            {"name": "b", "version": "1.0.0", "publish": []},
-            {"name": "c", "version": "1.0.0", "publish": ["crates"]},
-            {"name": "p", "version": "1.0.0", "publish": ["crates-io"]}]}"#;
-        let workspace: Workspace = serde_json::from_str(metadata).expect("metadata");
-        let owned = |names: &[&str]| names.iter().map(ToString::to_string).collect();
-        let members = |packages: &[&str], exclude: &[&str], registry: Option<&str>| {
-            let arguments = PublishArguments {
-                packages: owned(packages),
-                exclude: owned(exclude),
-                registry: registry.map(str::to_owned),
-                ..PublishArguments::default()
-            };
-            let members = workspace.members(&arguments);
-            let members = members.map_err(|error| error.to_string())?;
-            Ok::<_, String>(members.into_iter().map(|it| it.name).collect::<String>())
-        };
-        assert_eq!(members(&[], &[], None), Ok("ac".to_owned()));
-        assert_eq!(members(&[], &["a"], None), Ok("c".to_owned()));
-        assert_eq!(members(&[], &[], Some("other")), Ok("a".to_owned()));
-        assert_eq!(members(&["c"], &[], None), Ok("c".to_owned()));
-        assert!(members(&[], &["a", "c"], None).is_err());
-        for unknown_or_forbidden in ["d", "b", "p"] {
-            assert!(members(&[unknown_or_forbidden], &[], None).is_err());
-        }
-        assert!(members(&["c"], &[], Some("other")).is_err());
     }
 }

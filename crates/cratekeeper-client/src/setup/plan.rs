@@ -12,12 +12,13 @@ use cratekeeper_formats::settings_editor::Syntax;
 use serde_json::Value as Json;
 
 use super::ask;
+use super::cargo::{self, Obstacle};
 use super::draft::{Difference, Draft, ensure_outside_of_project, ensure_writable};
 use super::record::Record;
 use crate::passwords::without_passwords;
 use crate::print::line;
 use crate::user_settings::{
-    CREDENTIALS, Locations, cargo, cause, complete, git_repository, mirror_problems,
+    CREDENTIALS, Connection, Locations, cause, complete, git_repository, mirror_problems,
     outside_of_files, resolve,
 };
 
@@ -28,7 +29,7 @@ pub(super) struct Plan<'a> {
     locations: &'a Locations,
     record: &'a Record,
     registry: &'a Registry,
-    token: Option<&'a Token>,
+    connection: &'a Connection,
     is_confirmed: bool,
     /// In the order of writing: the URLs of a client come before its tokens.
     drafts: Vec<Draft>,
@@ -51,15 +52,14 @@ impl<'a> Plan<'a> {
     pub(super) fn new(
         locations: &'a Locations,
         record: &'a Record,
-        registry: &'a Registry,
-        token: Option<&'a Token>,
+        connection: &'a Connection,
         is_confirmed: bool,
     ) -> Self {
         Plan {
             locations,
             record,
-            registry,
-            token,
+            registry: &connection.registry,
+            connection,
             is_confirmed,
             drafts: Vec::new(),
             declined: Vec::new(),
@@ -100,9 +100,13 @@ impl<'a> Plan<'a> {
         };
         for file in client.files() {
             if let Err(error) = self.propose(&mut proposal, client, *file) {
-                let shown = self.locations.shown(&self.locations.path(*file));
-                line(format!("  Cannot change {shown}: {error:#}."));
-                self.show_by_hand(client);
+                if error.is::<Obstacle>() {
+                    line(format!("  {error}\n  {} stays as it is.", client.name()));
+                } else {
+                    let shown = self.locations.shown(&self.locations.path(*file));
+                    line(format!("  Cannot change {shown}: {error:#}."));
+                    self.show_by_hand(client);
+                }
                 self.skipped.push(client);
                 return Ok(());
             }
@@ -145,7 +149,7 @@ impl<'a> Plan<'a> {
         let is_exposed = client.format() == Format::Pypi && self.registry.shares_host();
         client.settings(
             self.registry,
-            self.token.filter(|_| self.registry.needs_token() || !is_exposed),
+            self.connection.token.as_ref().filter(|_| self.registry.needs_token() || !is_exposed),
         )
     }
 
@@ -200,10 +204,7 @@ impl<'a> Plan<'a> {
         let draft = &mut proposal.drafts[index];
 
         if file == SettingsFile::CargoConfig {
-            cargo::adopt_names(needs, &[draft.editor.content()]);
-            cargo::explain_mirrors(needs, self.registry);
-            cargo::bind_tokens(needs, draft.editor.content())?;
-            needs.note("cargo gets its token from this program, so keep that in its place. Projects must use the same names for these URLs. One that has such a name for another URL needs `cargo login` again.");
+            *needs = cargo::settings(self.locations, self.connection, draft.editor.content())?;
         }
         let mut own = complete(self.locations, file, &draft.editor, &needs.settings)?;
         needs.notes.extend(own.notes);
@@ -257,7 +258,8 @@ impl<'a> Plan<'a> {
     }
 
     fn show_by_hand(&self, client: Client) {
-        let placeholder = self.token.map(|_| Token::variable("CRATEKEEPER_TOKEN"));
+        let placeholder =
+            self.connection.token.as_ref().map(|_| Token::variable("CRATEKEEPER_TOKEN"));
         let settings = client.settings(self.registry, placeholder.as_ref()).settings;
         for file in BTreeSet::from_iter(settings.iter().map(|setting| &setting.file)) {
             let shown = self.locations.shown(&self.locations.path(*file));

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
 use cratekeeper_domain::words::counted;
+use cratekeeper_formats::client_settings::Setting;
 use cratekeeper_formats::settings_editor::{Change, Editor, NamedUrls, Syntax};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -164,6 +165,34 @@ impl Record {
             self.set(path, earlier)?;
         }
         Ok(written?)
+    }
+
+    /// Changes tokens in a TOML file as if the run for this registry had written them, so that `--undo` leaves none behind.
+    pub(super) fn amend_tokens(
+        mut self,
+        url: &str,
+        file: &Path,
+        settings: &[Setting],
+    ) -> anyhow::Result<()> {
+        let path = resolve(file);
+        ensure_writable(&path)?;
+        let text = read(&path)?.unwrap_or_default();
+        let mut runs = self.runs.iter_mut().rev().filter(|run| run.is_for(url));
+        let recorded = runs.find_map(|run| run.files.get_mut(&path));
+
+        let changes = recorded.as_ref().map(|it| it.changes.clone()).unwrap_or_default();
+        let mut editor = Editor::new(Syntax::Toml, &text, changes).map_err(cause)?;
+        for setting in settings {
+            editor.apply(setting).map_err(cause)?;
+        }
+        write_atomically(&path, &encode(editor.text()), Access::Private)?;
+
+        let Some(changed) = recorded else { return Ok(()) };
+        changed.changes = editor.changes().to_vec();
+        if changed.sha256 == checksum(&text) {
+            changed.sha256 = checksum(editor.text());
+        }
+        self.save()
     }
 
     /// Takes the last run back. A file that cannot be restored stays in the record, for the next attempt.

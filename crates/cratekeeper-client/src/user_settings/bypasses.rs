@@ -9,7 +9,7 @@ use cratekeeper_formats::settings_editor::Editor;
 use serde_json::Value as Json;
 
 use super::{Locations, maven, read};
-use crate::client::cargo_variable;
+use crate::client::is_same_url;
 use crate::passwords::without_passwords;
 
 /// Keys of npm, Yarn and Bun that name no host. Their secret goes to whichever registry is next to them.
@@ -124,7 +124,7 @@ fn other_scopes(file: SettingsFile, editor: &Editor, url: &str) -> Vec<String> {
 
 pub(crate) fn is_url(value: Option<&Json>, url: &str) -> bool {
     let text = value.and_then(Json::as_str);
-    text.is_some_and(|it| it.trim_end_matches('/') == url.trim_end_matches('/'))
+    text.is_some_and(|it| is_same_url(it, url))
 }
 
 /// Each command of pip can have a section, which wins over `[global]`.
@@ -205,13 +205,6 @@ pub(crate) fn outside_of_files(locations: &Locations, setting: &Setting) -> Vec<
         ),
         (SettingsFile::UvToml, "index-url") => {
             (&["UV_DEFAULT_INDEX", "UV_INDEX", "UV_INDEX_URL", "UV_EXTRA_INDEX_URL"], &[])
-        }
-        (SettingsFile::CargoCredentials, "credential-provider") => {
-            let variable = cargo_variable(&setting.key[1], "TOKEN");
-            let note = format!(
-                "cargo then prefers its stored token to `{variable}`, which can belong to another registry."
-            );
-            return Vec::from_iter(locations.variable(&variable).map(|_| note));
         }
         (SettingsFile::GoEnv, "GOPROXY") => (&["GOPROXY"], &[]),
         (SettingsFile::GoEnv, "GONOSUMDB") => (&["GONOSUMDB"], &[]),

@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use cratekeeper_formats::client_settings::SettingsFile;
 
+use crate::client::file_in;
+
 /// The variables that pass options to Java, for each client. A later option wins.
 const MAVEN_OPTIONS: [&str; 3] = ["JAVA_TOOL_OPTIONS", "MAVEN_OPTS", "_JAVA_OPTIONS"];
 const GRADLE_OPTIONS: [&str; 4] =
@@ -51,8 +53,9 @@ impl Locations {
         let named = |name| self.variable(name).map(PathBuf::from);
         let below = |name, rest| Some(named(name)?.join(rest));
         let chosen = match file {
-            SettingsFile::CargoConfig => Some(self.of_cargo("config")),
-            SettingsFile::CargoCredentials => Some(self.of_cargo("credentials")),
+            SettingsFile::CargoConfig => Some(file_in(&self.cargo_home(), "config")),
+            SettingsFile::CargoCredentials => Some(file_in(&self.cargo_home(), "credentials")),
+            SettingsFile::CargoAuthorities => Some(self.cargo_home().join("cratekeeper-ca.pem")),
             SettingsFile::Npmrc => {
                 named("npm_config_userconfig").or_else(|| named("NPM_CONFIG_USERCONFIG"))
             }
@@ -108,15 +111,6 @@ impl Locations {
             .parent()
             .filter(|it| it.ends_with(CARGO_HOMES) && named.join(CARGO_HOMES).is_file());
         homes.and_then(Path::parent).unwrap_or(&named).to_owned()
-    }
-
-    /// cargo prefers the older name, without an extension.
-    fn of_cargo(&self, name: &str) -> PathBuf {
-        let older = self.cargo_home().join(name);
-        if older.exists() {
-            return older;
-        }
-        older.with_extension("toml")
     }
 
     fn of_pip(&self) -> PathBuf {

@@ -152,7 +152,7 @@ impl Token {
         url.replacen("://", &format!("://{user}:{}@", self.text().replace('/', "%2F")), 1)
     }
 
-    pub(super) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         match &self.0 {
             TokenForm::Secret(text) => text.clone(),
             TokenForm::Variable(name) => format!("${name}"),

@@ -7,6 +7,8 @@ pub enum SettingsFile {
     CargoConfig,
     /// TOML.
     CargoCredentials,
+    /// A file of our own, with CA certificates.
+    CargoAuthorities,
     /// Lines `key=value`: one part.
     Npmrc,
     /// YAML: the mappings, and the key.
@@ -75,6 +77,7 @@ impl SettingsFile {
         match self {
             SettingsFile::CargoConfig => ".cargo/config.toml",
             SettingsFile::CargoCredentials => ".cargo/credentials.toml",
+            SettingsFile::CargoAuthorities => ".cargo/cratekeeper-ca.pem",
             SettingsFile::Npmrc => ".npmrc",
             SettingsFile::YarnrcYml => ".yarnrc.yml",
             SettingsFile::Bunfig => ".bunfig.toml",

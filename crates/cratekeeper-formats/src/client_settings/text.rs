@@ -20,7 +20,9 @@ pub fn by_hand(file: SettingsFile, settings: &[Setting]) -> String {
         SettingsFile::Npmrc | SettingsFile::GoEnv => lines(|key, value| format!("{key}={value}")),
         SettingsFile::Netrc => lines(|key, value| format!("machine {key} {value}")),
         SettingsFile::BundleConfig => lines(|key, value| format!("{key}: \"{value}\"")),
-        SettingsFile::GradleInit | SettingsFile::PodmanRegistries => lines(|_, value| value),
+        SettingsFile::CargoAuthorities
+        | SettingsFile::GradleInit
+        | SettingsFile::PodmanRegistries => lines(|_, value| value),
         SettingsFile::YarnrcYml => yaml(&wanted),
         SettingsFile::MavenSettings => xml(&wanted),
         SettingsFile::DockerConfig | SettingsFile::PodmanAuth => {

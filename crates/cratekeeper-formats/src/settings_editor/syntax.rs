@@ -41,7 +41,9 @@ impl Syntax {
             SettingsFile::Npmrc => Syntax::Npmrc,
             SettingsFile::GoEnv => Syntax::GoEnv,
             SettingsFile::Netrc => Syntax::Netrc,
-            SettingsFile::GradleInit | SettingsFile::PodmanRegistries => Syntax::Plain,
+            SettingsFile::CargoAuthorities
+            | SettingsFile::GradleInit
+            | SettingsFile::PodmanRegistries => Syntax::Plain,
         }
     }
 

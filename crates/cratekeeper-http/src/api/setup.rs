@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::{RawQuery, State};
 use cratekeeper_api::{SetupNames, SetupUpstream};
 use cratekeeper_domain::{Format, NameOwner, PackageId, Pattern, Scope, UpstreamName, Visibility};
+use cratekeeper_mirror::MirrorProblem;
 use cratekeeper_services::app::App;
 use futures::future::join_all;
 
@@ -69,8 +70,11 @@ async fn upstreams(app: &App, may_ask: bool) -> Vec<SetupUpstream> {
     // No client is connected to a mirror of plain files.
     for upstream in upstreams.iter_mut().filter(|it| it.format != Format::File.word()) {
         checks.push(async {
-            let problem = app.mirrors.problem(&upstream.name, may_ask).await;
-            upstream.problem = problem.map(str::to_owned);
+            match app.mirrors.problem(&upstream.name, may_ask).await {
+                Some(MirrorProblem::Unusable(why)) => upstream.problem = Some(why.to_owned()),
+                Some(MirrorProblem::NoTestPackage) => upstream.lacks_test_package = true,
+                None => {}
+            }
         });
     }
     join_all(checks).await;

@@ -2,6 +2,7 @@
 //!
 //! This is the busiest route, so [`fast_path`] answers before the router if it needs no wait. [`file`] handles all other requests.
 
+pub(crate) mod read_only;
 pub(crate) mod wrong_url;
 
 use std::borrow::Cow;
@@ -22,6 +23,7 @@ use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, ETAG, VARY};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use http_body_util::Full;
 use metrics::Counter;
+pub use read_only::answer_read_only_api;
 use serde::Serialize;
 pub use wrong_url::without_index_path;
 

@@ -11,7 +11,7 @@ use cratekeeper_services::app::App;
 use http::header::{CONTENT_TYPE, ETAG};
 use http::{HeaderMap, HeaderValue, StatusCode};
 
-use super::index::{auth_required, config_response};
+use super::index::read_only::read_only_config;
 use crate::error::ApiError;
 use crate::request::extractors::{KnownReader, Reader, UrlHere};
 use crate::request::lookup::crates;
@@ -37,9 +37,7 @@ pub(crate) async fn config(
     Path(moment): Path<String>,
 ) -> Result<Response, ApiError> {
     past_moment(&moment, app.cluster.time_ms())?;
-    let config =
-        MirrorConfig { dl: format!("{url}/api/v1/crates"), auth_required: auth_required(&app) };
-    Ok(config_response(&app, config))
+    Ok(read_only_config(&app, &url, "/api/v1/crates"))
 }
 
 /// Get the index file of a crate as it was at an earlier time.

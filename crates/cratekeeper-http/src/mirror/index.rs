@@ -18,8 +18,9 @@ use http_body_util::Full;
 
 use super::lookup::{self, FoundFile, fresh_for};
 use super::offline_file::{offline_file, unpack};
+use crate::cargo::index::read_only::read_only_config;
 use crate::cargo::index::wrong_url::refuse_git;
-use crate::cargo::index::{auth_required, config_response, fast_path_reader, index_response};
+use crate::cargo::index::{fast_path_reader, index_response};
 use crate::error::ApiError;
 use crate::request::extractors::{KnownReader, UrlHere};
 use crate::request::probe::end_probe;
@@ -52,11 +53,7 @@ pub(crate) async fn config(
 
 /// `url` is that at which the client reaches this registry.
 pub(super) fn mirror_config(app: &App, mirror: &Mirror, url: &str) -> Response {
-    let config = MirrorConfig {
-        dl: format!("{url}/upstream/{}/crates", mirror.name),
-        auth_required: auth_required(app),
-    };
-    config_response(app, config)
+    read_only_config(app, url, &format!("/upstream/{}/crates", mirror.name))
 }
 
 /// Get the index file of a mirrored crate.

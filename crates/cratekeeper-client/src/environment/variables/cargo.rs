@@ -5,19 +5,15 @@ use std::{env, fs};
 
 use anyhow::Context;
 use cratekeeper_formats::client_settings::SettingsFile::CargoConfig;
-use cratekeeper_formats::client_settings::{ClientSettings, Setting, by_hand};
-use serde_json::{Value as Json, json};
+use cratekeeper_formats::client_settings::{Setting, by_hand};
 use sha2::{Digest, Sha256};
 use toml::Table;
 
-use super::{FileSettings, Variables, parent, text_of};
-use crate::client::{CargoFiles, ENV_PROVIDER, cargo_variable, is_alike};
+use super::{Variables, parent, text_of};
+use crate::cargo_connection::{CA_VARIABLE, CargoConnection, NamedUrl, PROVIDER, read_authorities};
+use crate::client::{CargoFiles, REGISTRIES, SOURCES, cargo_variable, env_marker};
 use crate::environment::overlay::{link_missing, link_once};
-use crate::text_file::read_text;
-use crate::user_settings::cargo::{CargoRegistry, adopt_names, explain_mirrors, registries};
-use crate::user_settings::{
-    Access, CARGO_HOMES, copy_with, encode, is_url, resolve, write_atomically,
-};
+use crate::user_settings::{Access, CARGO_HOMES, copy_with, encode, resolve, write_atomically};
 
 /// What cargo and rustup create when they need it. It belongs in the user's home, which CI systems cache and other jobs lock.
 const SHARED_FOLDERS: [&str; 3] = ["bin", "git", "registry"];
@@ -32,95 +28,83 @@ const SHARED_FILES: [&str; 7] = [
 ];
 
 impl Variables<'_> {
-    pub(super) fn cargo(&mut self, wanted: &FileSettings) -> anyhow::Result<()> {
-        let mut needs = ClientSettings { settings: wanted.settings.clone(), notes: Vec::new() };
-        let configs = self.cargo_configs();
-        adopt_names(&mut needs, &Vec::from_iter(configs.iter().map(|(_, config)| config)));
+    pub(super) fn cargo(&mut self) -> anyhow::Result<()> {
+        let home = self.locations.cargo_home();
+        let files = CargoFiles::read(Some(&env::current_dir()?), Some(&home)).with_variables();
+        let mut connection = CargoConnection::new(&self.connection.registry, &[&files]);
 
-        for registry in registries(&needs) {
+        for registry in connection.registries() {
             let name = registry.name.as_str();
-            if let Some((place, _)) = configs.iter().find(|(_, it)| has_namesake(it, &registry)) {
-                needs.note(format!("cargo's registry `{name}` stays as it is, because it has another URL in {place}."));
-                self.lacks_cargo |= registry.is_ours;
-                needs.settings.retain(|it| it.key[1] != name && it.text() != Some(name));
-            } else if registry.is_ours {
-                self.cargo_registry(&registry);
+            if let Some(place) = self.find_namesake(&registry, &files) {
+                self.notes.insert(format!("cargo's registry `{name}` stays as it is, because it has another URL in {place}."));
+                self.lacks_cargo |= registry.gets_token;
+                connection.needs.settings.retain(|it| it.key[1] != name && it.text() != Some(name));
+            } else if registry.gets_token {
+                self.cargo_registry(&registry, &files);
             }
         }
-        explain_mirrors(&mut needs, &self.connection.registry);
-        let connected = registries(&needs);
-        self.notes.extend(needs.notes);
+        connection.explain_mirrors(&self.connection.registry);
+        self.note_cargo_projects(&connection);
+        self.notes.extend(connection.needs.notes);
 
-        for (file, text) in self.projects.files(&[".cargo/config", ".cargo/config.toml"]) {
-            let config = parse(&text);
-            for registry in connected.iter().filter(|it| it.is_ours && has_namesake(&config, it)) {
-                let shown = self.locations.shown(&file);
-                self.notes.insert(format!(
-                    "cargo ignores the other URL of `{}` in {shown}.",
-                    registry.name
-                ));
+        if let Some(authorities) = read_authorities(self.api.ca_file(), &files)? {
+            let file = self.folder.join("cargo-ca.pem");
+            fs::write(&file, authorities)
+                .with_context(|| format!("cannot write {}", file.display()))?;
+            self.set_path(CA_VARIABLE, &file)?;
+        }
+
+        let (own, mut settings) = (CargoFiles::read(None, Some(&home)), connection.needs.settings);
+        let mut sources = settings.iter().filter(|it| it.key[0] == SOURCES);
+        if sources.all(|setting| own.text(&setting.parts()) == setting.text()) {
+            self.replace(&["CARGO_HOME"], text_of(&home)?);
+            return Ok(());
+        }
+        settings.retain(|it| it.key[2] != PROVIDER);
+        self.cargo_home(&settings)
+    }
+
+    /// Returns the place that gives this name another URL. The variables of an earlier `env` do not count.
+    fn find_namesake(&self, ours: &NamedUrl, files: &CargoFiles) -> Option<String> {
+        files.namesakes(REGISTRIES, &ours.name, &ours.url).iter().find_map(|it| match it.file {
+            Some(file) => Some(self.locations.shown(file)),
+            None => (!files.is_from_env(&it.name)).then(|| cargo_variable(&it.name, "INDEX")),
+        })
+    }
+
+    fn note_cargo_projects(&mut self, connection: &CargoConnection) {
+        for (file, config) in self.projects.cargo_configs() {
+            for ours in connection.registries().iter().filter(|it| it.gets_token) {
+                if let Some(place) = self.find_namesake(ours, &config) {
+                    self.notes.insert(format!(
+                        "cargo ignores the other URL of `{}` in {place}.",
+                        ours.name
+                    ));
+                }
             }
-            let mut replacements = needs.settings.iter().filter(|it| it.key[2] == "replace-with");
-            if replacements
-                .any(|ours| value_in(&config, ours).is_some_and(|it| Some(it) != ours.text()))
+            let differs = |ours: &Setting| {
+                config.text(&ours.parts()).is_some_and(|it| Some(it) != ours.text())
+            };
+            if connection.needs.settings.iter().any(|it| it.key[2] == "replace-with" && differs(it))
             {
                 self.note_bypass("cargo", "replace-with", &file);
             }
         }
-
-        let own = parse(&read_text(&self.locations.path(CargoConfig)).unwrap_or_default());
-        let mut sources = needs.settings.iter().filter(|it| it.key[0] == "source");
-        if sources.all(|setting| value_in(&own, setting) == setting.text()) {
-            self.replace(&["CARGO_HOME"], text_of(&self.locations.cargo_home())?);
-            return Ok(());
-        }
-        needs.settings.retain(|it| it.key[2] != "credential-provider");
-        self.cargo_home(&needs.settings)
     }
 
-    /// Returns the configurations that apply in the current folder, each with the name of its place.
-    fn cargo_configs(&self) -> Vec<(String, Json)> {
-        let mut configs = Vec::new();
-        for (name, index) in CargoFiles::here().indexes(&[]) {
-            if !self.is_from_env(&name) {
-                configs.push((
-                    cargo_variable(&name, "INDEX"),
-                    json!({"registries": {name: {"index": index}}}),
-                ));
-            }
-        }
-
-        let own = self.locations.path(CargoConfig);
-        let mut files = self.projects.files(&[".cargo/config", ".cargo/config.toml"]);
-        let here = env::current_dir().unwrap_or_default();
-        files.retain(|(file, _)| here.starts_with(parent(parent(file))));
-        files.extend(read_text(&own).ok().map(|text| (own, text)));
-        configs.extend(files.iter().map(|(file, text)| (self.locations.shown(file), parse(text))));
-        configs
-    }
-
-    fn is_from_env(&self, registry: &str) -> bool {
-        self.locations.variable(&cargo_variable(registry, "CREDENTIAL_PROVIDER"))
-            == Some(ENV_PROVIDER)
-    }
-
-    /// The index is a variable like the token, so that no project can give its name to another URL.
-    fn cargo_registry(&mut self, CargoRegistry { name, index, .. }: &CargoRegistry) {
-        let [of_index, of_token, of_provider] =
-            ["INDEX", "TOKEN", "CREDENTIAL_PROVIDER"].map(|key| cargo_variable(name, key));
-        self.set(&of_index, index);
-
+    fn cargo_registry(&mut self, registry: &NamedUrl, files: &CargoFiles) {
+        let (name, variable) = (&registry.name, cargo_variable(&registry.name, "TOKEN"));
         // A job can have a token of its own for publishing.
-        if self.locations.variable(&of_token).is_some() && !self.is_from_env(name) {
-            self.notes.insert(format!("cargo sends the token in `{of_token}` to this registry. Unset it if it belongs to another one."));
-            return self.set(&of_provider, "cargo:token");
-        }
-        match self.api.token() {
-            Some(token) => {
-                self.set(&of_token, token);
-                self.set(&of_provider, ENV_PROVIDER);
-            }
-            None => self.replace(&[&of_token], ""),
+        let own = files.variable(name, "TOKEN").filter(|_| !files.is_from_env(name));
+        self.replace(&[&variable], "");
+        self.values.extend(registry.variables(own.or(self.api.token())));
+
+        if own.is_some() {
+            // It must not appear in the output, or reach later steps.
+            self.values.remove(&variable);
+            self.notes.insert(format!("cargo sends the token in `{variable}` to this registry. Unset it if it belongs to another one."));
+        } else {
+            self.values.extend([env_marker(name, self.api.token())]);
         }
     }
 
@@ -178,22 +162,6 @@ fn create_home(home: PathBuf, real_config: &Path, config: &Table) -> anyhow::Res
     }
     link_missing(real, &home)?;
     Ok(home)
-}
-
-/// cargo reports mistakes in its files.
-fn parse(text: &str) -> Json {
-    toml::from_str(text).unwrap_or_default()
-}
-
-fn value_in<'a>(config: &'a Json, setting: &Setting) -> Option<&'a str> {
-    setting.key.iter().fold(config, |table, part| &table[part]).as_str()
-}
-
-fn has_namesake(config: &Json, ours: &CargoRegistry) -> bool {
-    let all = config["registries"].as_object().into_iter().flatten();
-    all.filter(|(name, _)| is_alike(name, &ours.name))
-        .filter_map(|(_, theirs)| theirs.get("index"))
-        .any(|index| !is_url(Some(index), &ours.index))
 }
 
 fn remove_lists(table: &mut Table) {

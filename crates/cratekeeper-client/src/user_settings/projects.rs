@@ -3,18 +3,21 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use cratekeeper_formats::client_settings::Client;
+
+use crate::client::CargoFiles;
 use crate::text_file::read_text;
 
 /// Maximum number of folders that are searched downward. The nearest come first.
 const FOLDERS_MAX: usize = 5000;
 const OUTPUT_FOLDERS: [&str; 3] = ["node_modules", "target", "vendor"];
 
-pub(super) struct Projects {
+pub(crate) struct Projects {
     folders: Vec<PathBuf>,
 }
 
 impl Projects {
-    pub(super) fn around(here: &Path) -> Projects {
+    pub(crate) fn around(here: &Path) -> Projects {
         let (mut folders, mut searched) = (vec![here.to_owned()], 0);
         while let Some(folder) = folders.get(searched) {
             let entries = fs::read_dir(folder).into_iter().flatten().flatten();
@@ -28,16 +31,50 @@ impl Projects {
     }
 
     /// Returns whether there may be more folders than were searched.
-    pub(super) fn is_partial(&self) -> bool {
+    pub(crate) fn is_partial(&self) -> bool {
         self.folders.len() >= FOLDERS_MAX
     }
 
     /// Returns the files with these names, with their texts.
-    pub(super) fn files(&self, names: &[&str]) -> Vec<(PathBuf, String)> {
+    pub(crate) fn files(&self, names: &[&str]) -> Vec<(PathBuf, String)> {
         let folders = self.folders.iter();
         let files = folders.flat_map(|folder| names.iter().map(|name| folder.join(name)));
         let with_text = |file: PathBuf| read_text(&file).ok().map(|text| (file, text));
         files.filter_map(with_text).collect()
+    }
+
+    /// Returns each configuration file of cargo, without those above it.
+    pub(crate) fn cargo_configs(&self) -> Vec<(PathBuf, CargoFiles)> {
+        let parse = |(file, text): (PathBuf, String)| {
+            let content = CargoFiles::from_content(&file, toml::from_str(&text).ok()?);
+            Some((file, content))
+        };
+        self.files(&[".cargo/config", ".cargo/config.toml"]).into_iter().filter_map(parse).collect()
+    }
+
+    /// Returns the clients that these projects can need. If that is unclear, it returns all.
+    pub(crate) fn clients(&self) -> Vec<Client> {
+        let has = |name: &&str| self.folders.iter().any(|folder| folder.join(name).is_file());
+        let found =
+            Vec::from_iter(Client::ALL.into_iter().filter(|it| project_files(*it).iter().any(has)));
+        if found.is_empty() || self.is_partial() { Client::ALL.to_vec() } else { found }
+    }
+}
+
+fn project_files(client: Client) -> &'static [&'static str] {
+    match client {
+        Client::Cargo => &["Cargo.toml"],
+        Client::Npm | Client::Pnpm | Client::Yarn1 | Client::Yarn | Client::Bun => {
+            &["package.json"]
+        }
+        Client::Pip | Client::Uv => &["pyproject.toml", "requirements.txt", "setup.py", "Pipfile"],
+        Client::Maven => &["pom.xml"],
+        Client::Gradle => &["build.gradle", "build.gradle.kts", "gradlew"],
+        Client::Go => &["go.mod"],
+        Client::Bundler => &["Gemfile"],
+        Client::Docker | Client::Podman => {
+            &["Dockerfile", "Containerfile", "compose.yaml", "docker-compose.yml"]
+        }
     }
 }
 
