@@ -97,9 +97,18 @@ impl Cli {
         self
     }
 
-    /// Replaces the whole environment with that of this user of cargo.
+    /// Replaces the environment with that of this user of cargo. Only a [`Cli::login`] stays, or the command would call the default server.
     pub fn with_cargo(mut self, cargo: &Cargo) -> Cli {
+        let login: Vec<(OsString, OsString)> = self
+            .command
+            .as_std()
+            .get_envs()
+            .filter(|(name, _)| *name == "CRATEKEEPER_SERVER" || *name == "CRATEKEEPER_TOKEN")
+            .filter_map(|(name, value)| Some((name.into(), value?.into())))
+            .collect();
+
         cargo.isolate(&mut self.command);
+        self.command.envs(login);
         self
     }
 
