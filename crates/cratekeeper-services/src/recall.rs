@@ -117,7 +117,6 @@ async fn examine(
     let (nodes, is_current) = ask_nodes(app).await?;
     let lists_revision = app.cluster.sboms_revision()?;
     app.audit.sboms.wait_for_lists(lists_revision).await;
-    app.audit.sboms.wait_for_crates(&app.cluster).await;
     let mut more_warnings = Vec::from_iter((!is_current).then_some(Warning::NoMajority));
     let mut verdicts = None;
     if let (Some(since), Some(visibility)) = (asked.malware_since, asker.visibility()) {
@@ -141,6 +140,9 @@ async fn examine(
     more_warnings.extend(about_names);
 
     let (mut targets, reader) = (Targets::find(app, complete, &asker).await?, asker.clone());
+    if targets.can_be_crates() {
+        app.audit.sboms.wait_for_crates(&app.cluster).await;
+    }
     let searching = move |app: &App| -> Result<_, RecallError> {
         let wants_malware = malware_since.is_some();
         let found =

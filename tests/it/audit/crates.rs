@@ -4,7 +4,7 @@ use std::fs;
 
 use cratekeeper_tests::{
     Client, Cluster, Company, NpmUpstream, OsvDatabase, OsvReport, Package, Scratch, Setup,
-    Visitor, WebhookReceiver, digest_of, mirroring_npm, objects_in, wait_for,
+    Visitor, WebhookReceiver, cyclonedx, digest_of, mirroring_npm, objects_in, wait_for,
 };
 use insta::assert_snapshot;
 use serde_json::{Value, json};
@@ -112,6 +112,16 @@ async fn only_a_crate_that_was_read_and_understood_is_clean() {
     assert_eq!(problems(&admin).await, expected);
     assert!(objects_in(&cluster.store()).is_empty());
 
+    let proxied =
+        "[dependencies]\nzip = { version = '1', registry-index = 'sparse+https://old.example/' }";
+    admin.publish(&Package::new("flawed", "1.0.0").tables(proxied)).await.expect_ok("a fork");
+    assert_snapshot!(cluster.cli("audit flawed@1.0.0").ok().await, @"
+    flawed 1.0.0: library, judged by its requirements; no known vulnerabilities in those that were checked
+    Note: Crates from the project or from Git have the name and version of public crates with advisories: flawed 1.0.0 (TEST-flawed). If they are copies, the advisories apply.
+    Note: Not checked, because their registry is not crates.io: zip.
+    Note: The users of a library choose the versions of its dependencies. So only direct dependencies count, and only if all matching versions have an advisory.
+    ");
+
     // A record spares the next start the large tarball.
     cluster.nodes[0].kill();
     for package in [lost, large] {
@@ -128,6 +138,12 @@ async fn only_a_crate_that_was_read_and_understood_is_clean() {
     let visitor = Visitor::new(&cluster.public_url).with_token(admin.token());
     let page = visitor.get("/vulnerabilities").await.text();
     assert!(page.contains(r#""unchecked" data-release="lost 1.0.0""#), "{page}");
+
+    // An unread `Cargo.lock` cannot name a package of npm.
+    let path = "/api/v1/package/sbom?id=alone&version=1.0.0";
+    admin.put_json(path, &cyclonedx(&["pkg:npm/ms@1.0.0"])).await.expect_ok(path);
+    let recall = admin.get("/api/v1/recall?version=npm/ms").await.expect_ok("a recall").text();
+    assert!(recall.contains("alone") && !recall.contains("unread_lists"), "{recall}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -244,12 +260,13 @@ async fn problems(client: &Client) -> Vec<String> {
     found
 }
 
-/// Returns the crates in whose SBOMs a recall finds a version.
+/// Returns the programs in whose SBOMs a recall finds a version.
 async fn listed(client: &Client, version: &str) -> Vec<String> {
     let path = format!("/api/v1/recall?version={version}");
     let recall = client.get(&path).await.expect_ok(&path).json();
     let releases = recall["releases"].as_array().expect("a list").iter();
-    let named = releases.filter(|it| it.to_string().contains("its SBOM names"));
+    let named =
+        releases.filter(|it| it["library"] == false && it.to_string().contains("its SBOM names"));
     let mut found = Vec::from_iter(named.map(|it| text(&it["id"]).to_owned()));
     found.sort();
     found

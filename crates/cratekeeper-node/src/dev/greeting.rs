@@ -54,7 +54,7 @@ fn mirrors(settings: &Settings) -> Option<&'static str> {
     let mut formats = settings.upstreams.values().map(|it| it.format());
     if settings.upstreams.is_empty() {
         Some(
-            "It has no mirrors, so it reads no advisories. To get public packages through it, start it with --mirror all",
+            "It has no mirrors. To get public packages and their advisories, start it with --mirror all",
         )
     } else if reads_advisories(settings) {
         Some(

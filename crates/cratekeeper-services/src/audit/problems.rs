@@ -121,6 +121,11 @@ impl<'a> Examiner<'a> {
         let mirrored = sources.iter().find(|it| matches!(it, StreamId::Upstream(_)));
         let gap = mirrored.and_then(|_| self.gap_of(Format::Crate));
 
+        let is_foreign =
+            |it: &&Dependency| it.registry.as_deref().is_some_and(|url| url != CRATES_IO);
+        let foreign =
+            needed.clone().filter(is_foreign).map(|it| it.crate_name().to_owned()).collect();
+
         let license = license_fault(facts, &self.policy, self.now_ms);
         let mut own = Vec::from_iter(license.map(|fault| Problem::new(None, fault)));
         let name = facts.name.canonical();
@@ -143,7 +148,8 @@ impl<'a> Examiner<'a> {
             concerns.extend(self.decided[&key].clone().filter(is_new));
         }
         let expected = Some(ExpectedNames::new(facts));
-        Ok(Dependencies { concerns, gap, expected, streams: sources.iter().map(hash).collect() })
+        let streams = sources.iter().map(hash).collect();
+        Ok(Dependencies { concerns, gap, streams, expected, foreign })
     }
 
     async fn of_needs(
@@ -167,7 +173,7 @@ impl<'a> Examiner<'a> {
                 gap = Some(Gap::Dependencies);
             }
         }
-        Ok(Dependencies { concerns, gap, expected: None, streams: streams.into() })
+        Ok(Dependencies { concerns, gap, streams: streams.into(), ..Dependencies::default() })
     }
 
     async fn public_problem(

@@ -13,7 +13,7 @@ use super::findings::{Finding, advised_version, advisories_of, findings_among, f
 use super::gaps::{Gap, section_of};
 use super::own::{is_hidden, is_own};
 use super::sentences::{self, Counts, FoldedCounts};
-use super::unchecked::{name_local_crates, name_unchecked};
+use super::unchecked::{name_foreign_crates, name_local_crates, name_unchecked};
 use super::verdict::{Concern, Dependencies, verdict};
 use crate::app::App;
 
@@ -77,8 +77,10 @@ pub fn audit(
     let reader = (!contents.is_file).then_some(visibility);
     counts.has_unchecked = name_unchecked(&app.cluster, reader, &contents.list, &mut report)?;
     counts.has_unchecked |= name_local_crates(app, reader, &contents.list, &mut report)?;
+    counts.has_unchecked |=
+        contents.is_library && name_foreign_crates(&contents.dependencies.foreign, &mut report);
     counts.is_library = contents.is_library;
-    report.has_sbom = !contents.is_file && contents.list != Sbom::default();
+    report.has_sbom = !contents.is_file && !contents.is_library && contents.list != Sbom::default();
 
     // Gaps come first. If advisories arrived after the comparison, both their gap and their findings would be missing.
     let (osv, now_ms) = (&app.mirrors.osv, app.cluster.time_ms());
@@ -203,7 +205,8 @@ fn upgrade(
     Some(Upgrade {
         package: package.clone(),
         severity: open.first()?.advisory.rating().to_string(),
-        fixed_in: fix.map(|it| it.to_string()),
+        fixed_in: fix.as_ref().map(AdvisoryVersion::fix_version),
+        fix_bound: fix.and_then(|it| it.fix_bound()),
         findings: open.iter().map(|it| it.to_api(package)).collect(),
     })
 }

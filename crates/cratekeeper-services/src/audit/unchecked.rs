@@ -92,6 +92,14 @@ pub(super) fn name_local_crates(
     Ok(!names.is_empty())
 }
 
+/// Adds a note about the requirements of a library that no advisory can match. Returns whether there are any.
+pub(super) fn name_foreign_crates(names: &[String], report: &mut AuditReport) -> bool {
+    let named = first_of(&names.iter().cloned().collect(), "");
+    let note = format!("Not checked, because their registry is not crates.io: {named}.");
+    report.notes.extend((!names.is_empty()).then_some(note));
+    !names.is_empty()
+}
+
 fn explain(doubt: Doubt) -> &'static str {
     match doubt {
         Doubt::NoUrl => "Not checked, for lack of a package URL",

@@ -23,6 +23,8 @@ pub struct Dependencies {
     pub(crate) streams: Box<[u64]>,
     /// Set for a crate.
     pub(crate) expected: Option<ExpectedNames>,
+    /// Names of the crates from registries that no advisories are about.
+    pub(crate) foreign: Box<[String]>,
 }
 
 /// A problem as an entry of a list. Only vulnerabilities and malware have findings.

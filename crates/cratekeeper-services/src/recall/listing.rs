@@ -233,13 +233,16 @@ impl Listing {
         if let Some(entry) = listed.filter(|it| it.is_dependency) {
             why = format!("it depends on {}", entry.component);
         }
+        let is_program = self.evidence.lists.of(&release).is_some_and(|it| it.is_program);
         let described = self.current(release)?;
         Ok(RecalledRelease {
             reason: reason.to_owned(),
             through,
             why,
             cause: Some(target.about.name()),
-            library: described.digest.is_none() && finding.reason != Reason::Recalled,
+            library: described.digest.is_none()
+                && !is_program
+                && finding.reason != Reason::Recalled,
             ..described
         })
     }

@@ -37,6 +37,8 @@ pub(super) struct Entry {
     pub(super) target: usize,
     pub(super) component: String,
     pub(super) is_dependency: bool,
+    /// True if `cargo install --locked` builds the component.
+    pub(super) is_program: bool,
 }
 
 type Source = (Ecosystem, Option<Distribution>);
@@ -65,7 +67,8 @@ impl ListEvidence {
         let (cluster, mut search) = (&app.cluster, Search::new(app, &targets.0, wants_malware));
         let is_wanted =
             |it: &Component| !search.meant(it).is_empty() || search.malware_in(it).is_some();
-        let mentions = app.audit.sboms.releases_with(cluster, is_wanted)?;
+        let wants_crates = wants_malware || targets.can_be_crates();
+        let mentions = app.audit.sboms.releases_with(cluster, wants_crates, is_wanted)?;
 
         let (mut evidence, mut concerned) = (ListEvidence::default(), HashMap::new());
         for mention in &mentions.releases {
@@ -77,8 +80,12 @@ impl ListEvidence {
                     concerned.insert(component, search.concerned(asker, component)?);
                 }
                 if let Some(&target) = concerned[component].first() {
-                    let entry =
-                        Entry { target, component: describe(component), is_dependency: false };
+                    let entry = Entry {
+                        target,
+                        component: describe(component),
+                        is_dependency: false,
+                        is_program: mention.is_program,
+                    };
                     evidence.add(&mention.package, &mention.release, entry);
                 }
             }
@@ -90,7 +97,8 @@ impl ListEvidence {
             {
                 let component = describe(&concern.component);
                 concerned.entry(&concern.component).or_default().push(target);
-                evidence.add(id, version, Entry { target, component, is_dependency: true });
+                let entry = Entry { target, component, is_dependency: true, is_program: false };
+                evidence.add(id, version, entry);
             }
         }
         for package in &mentions.unread {

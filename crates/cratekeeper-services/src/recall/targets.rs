@@ -165,6 +165,14 @@ impl Target {
 }
 
 impl Targets {
+    /// Returns whether a `Cargo.lock` can name one of them.
+    pub(super) fn can_be_crates(&self) -> bool {
+        self.0.iter().any(|target| match target.subject {
+            Subject::Package(ecosystem, _) => ecosystem == Format::Crate.into(),
+            Subject::Advisory(_) => true,
+        })
+    }
+
     pub(super) async fn find(
         app: &Arc<App>,
         question: Question,

@@ -103,6 +103,8 @@ async fn contents_of_tarball(app: &App, id: &PackageId, version: &str) -> Conten
         Ok((PackagedLock::Library, _)) => {
             contents.notes.insert(LIBRARY);
             contents.is_library = true;
+            // It can be a fork of a public crate with advisories.
+            contents.list.add_local_crate(id.name(), version);
         }
         Ok((other, _)) => gaps.extend(Gap::of_lock(&other)),
         Err(error) => {

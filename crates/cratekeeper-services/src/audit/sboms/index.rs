@@ -77,6 +77,8 @@ pub struct Mention {
     /// A version, or the digest of a platform.
     pub release: String,
     pub components: Vec<Arc<Component>>,
+    /// True if the list is the lock file in the tarball of a crate.
+    pub is_program: bool,
 }
 
 /// Returns the names of all crates, including hidden ones.
@@ -91,10 +93,11 @@ impl Sboms {
         index.is_some_and(|it| matches!(it.crates.get(&tarball), Some(PackagedLock::Library)))
     }
 
-    /// Searches the lists of all releases, however old. Blocks for a moment.
+    /// Searches the lists of all releases, however old. Skips the lock files in crates unless `wants_crates` is set. Blocks for a moment.
     pub fn releases_with(
         &self,
         cluster: &Cluster,
+        wants_crates: bool,
         mut is_wanted: impl FnMut(&Component) -> bool,
     ) -> Result<Mentions, ReadError> {
         let rows = cluster.all_sboms()?;
@@ -105,30 +108,36 @@ impl Sboms {
         }
 
         let mut mentions = Mentions::default();
-        let mut search = |package: &PackageId, release: &str, lists: &[Option<&IndexedList>]| {
-            let mut found = BTreeSet::new();
-            for indexed in lists {
-                match indexed {
-                    Some(list) => {
-                        found.extend(list.row.numbers().filter(|number| wanted[*number]));
-                        mentions.with_guesses.extend(list.has_guesses.then(|| package.clone()));
+        let mut search =
+            |package: &PackageId, release: &str, lists: &[Option<&IndexedList>], is_program| {
+                let mut found = BTreeSet::new();
+                for indexed in lists {
+                    match indexed {
+                        Some(list) => {
+                            found.extend(list.row.numbers().filter(|number| wanted[*number]));
+                            mentions.with_guesses.extend(list.has_guesses.then(|| package.clone()));
+                        }
+                        None => mentions.unread.push(package.clone()),
                     }
-                    None => mentions.unread.push(package.clone()),
                 }
-            }
-            if !found.is_empty() {
-                let components = found.iter().map(|it| Arc::clone(index.component(*it))).collect();
-                mentions.releases.push(Mention {
-                    package: package.clone(),
-                    release: release.to_owned(),
-                    components,
-                });
-            }
-        };
+                if !found.is_empty() {
+                    let components =
+                        found.iter().map(|it| Arc::clone(index.component(*it))).collect();
+                    mentions.releases.push(Mention {
+                        package: package.clone(),
+                        release: release.to_owned(),
+                        components,
+                        is_program,
+                    });
+                }
+            };
 
         for (package, release, sboms) in &rows {
             let keys = sboms.lists().map(|(origin, stored)| (stored.list.checksum, origin));
-            search(package, release, &Vec::from_iter(keys.map(|key| index.lists.get(&key))));
+            search(package, release, &Vec::from_iter(keys.map(|key| index.lists.get(&key))), false);
+        }
+        if !wants_crates {
+            return Ok(mentions);
         }
 
         let uploaded: HashSet<_> = rows.iter().map(|(id, release, _)| (id, release)).collect();
@@ -137,9 +146,9 @@ impl Sboms {
                 let (id, release) = (name.id(), published.version.to_string());
                 match index.crates.get(&published.checksum) {
                     _ if published.removed || uploaded.contains(&(&id, &release)) => {}
-                    Some(PackagedLock::List(list)) => search(&id, &release, &[Some(list)]),
+                    Some(PackagedLock::List(list)) => search(&id, &release, &[Some(list)], true),
                     Some(_) => {}
-                    None => search(&id, &release, &[None]),
+                    None => search(&id, &release, &[None], false),
                 }
             }
         }
@@ -182,7 +191,7 @@ impl Index {
         self.lists.insert(key, indexed);
     }
 
-    /// Adds a crate that the index does not have. It stays, like its tarball.
+    /// Adds a crate that the index does not have.
     pub(super) fn add_crate(&mut self, tarball: Checksum, lock: PackagedLock) {
         let indexed = lock.map(|list| Box::new(self.intern_list(&list, None)));
         self.crates.insert(tarball, indexed);
@@ -211,15 +220,25 @@ impl Index {
     }
 
     pub(super) fn retain(&mut self, keeps: impl Fn(&ListKey) -> bool) {
-        for (_, list) in self.lists.extract_if(|key, _| !keeps(key)) {
-            for number in list.row.numbers() {
-                let Slot { component, lists, .. } = &mut self.components[number];
-                *lists -= 1;
-                self.entries -= 1;
-                if *lists == 0 {
-                    self.numbers.remove(component);
-                    self.free.push(number);
-                }
+        for (_, list) in Vec::from_iter(self.lists.extract_if(|key, _| !keeps(key))) {
+            self.free_components(&list);
+        }
+    }
+
+    pub(super) fn remove_crate(&mut self, tarball: Checksum) {
+        if let Some(PackagedLock::List(list)) = self.crates.remove(&tarball) {
+            self.free_components(&list);
+        }
+    }
+
+    fn free_components(&mut self, list: &IndexedList) {
+        for number in list.row.numbers() {
+            let Slot { component, lists, .. } = &mut self.components[number];
+            *lists -= 1;
+            self.entries -= 1;
+            if *lists == 0 {
+                self.numbers.remove(component);
+                self.free.push(number);
             }
         }
     }
@@ -329,5 +348,10 @@ mod tests {
 
         assert_eq!((read(&index, 2), read(&index, 3)), (second, third));
         assert_eq!((index.end(), index.entries), (300, 350));
+
+        let tarball = Checksum::of(b"removed");
+        index.add_crate(tarball, PackagedLock::List(list(350..450)));
+        index.remove_crate(tarball);
+        assert_eq!((index.numbers.len(), index.entries), (300, 350));
     }
 }

@@ -141,7 +141,8 @@ impl Rounds {
         app.audit.sboms.followed.store(self.usage.sequence, Ordering::Release);
 
         // Reports about a part of the lists or releases would lack packages.
-        let awaits_crates = self.has_more_crates && survey.has_unread_crates();
+        let awaits_crates =
+            self.crates.is_busy() && self.crates.prioritize(&survey.unread_crates().collect());
         let is_complete = self.unread.is_empty() && !awaits_crates && !survey.basis.lacks_downloads;
         let may_report = is_complete && app.cluster.is_leader() && app.cluster.has_majority();
         if may_report && self.has_lists && !self.is_reported {
@@ -239,8 +240,11 @@ impl Rounds {
 
     async fn read_crates(&mut self, app: &Arc<App>) -> anyhow::Result<()> {
         let progress = self.crates.read_some(app).await?;
-        let closes_gaps = progress.has_crates && app.audit.sboms.survey.read().has_unread_crates();
-        self.is_outdated |= progress.has_lists || closes_gaps;
+        let closes_gaps =
+            progress.has_crates && app.audit.sboms.survey.read().unread_crates().next().is_some();
+        // The lists of old versions change no survey, and there can be minutes of them after a start.
+        let has_new_releases = self.usage.basis.writes != app.cluster.package_writes();
+        self.is_outdated |= closes_gaps || (progress.has_lists && has_new_releases);
         self.has_lists |= progress.has_lists;
         self.has_more_crates = progress.has_crates && self.crates.is_busy();
         Ok(())

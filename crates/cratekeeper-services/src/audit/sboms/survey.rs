@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
-    AdvisoryVersion, ContentDigest, Ecosystem, ImageName, PackageId, StreamId,
+    AdvisoryVersion, Checksum, ContentDigest, Ecosystem, ImageName, PackageId, StreamId,
 };
 use cratekeeper_formats::krate::packaged_lock::PackagedLock;
 use cratekeeper_formats::sbom::Component;
@@ -343,8 +343,9 @@ impl Survey {
         })
     }
 
-    pub(super) fn has_unread_crates(&self) -> bool {
-        self.packages.iter().flat_map(|it| &it.releases).any(SurveyedRelease::is_unread_crate)
+    pub(super) fn unread_crates(&self) -> impl Iterator<Item = Checksum> {
+        let releases = self.packages.iter().flat_map(|it| &it.releases);
+        releases.filter(|it| it.is_unread_crate()).filter_map(|it| Some(it.tarball?.checksum))
     }
 
     pub(super) fn has_current_advisories(&self, app: &App) -> bool {
