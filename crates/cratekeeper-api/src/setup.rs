@@ -5,10 +5,13 @@ use utoipa::ToSchema;
 
 /// The names from which clients get their settings. It contains no URL that gets a token, so that an answer cannot send one elsewhere.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
-#[schema(example = json!({"registry": "crates", "needs_token": true, "formats": ["crate", "npm"], "public_formats": ["npm"], "upstreams": [{"name": "npm", "format": "npm", "image_hosts": [], "kind": null, "index": null, "problem": null, "lacks_test_package": false}], "namespaces": ["npm:@acme/*"], "login": "alice", "is_admin": false}))]
+#[schema(example = json!({"registry": "crates", "indexes": ["sparse+https://crates.example.org/index/"], "needs_token": true, "formats": ["crate", "npm"], "public_formats": ["npm"], "upstreams": [{"name": "npm", "format": "npm", "image_hosts": [], "kind": null, "index": null, "problem": null, "lacks_test_package": false}], "namespaces": ["npm:@acme/*"], "login": "alice", "is_admin": false}))]
 pub struct SetupNames {
     /// Name of the registry in cargo's configuration.
     pub registry: String,
+    /// All index URLs that mean this registry in cargo's configuration, including aliases.
+    #[serde(default)]
+    pub indexes: Vec<String>,
     /// True if reading needs a token.
     pub needs_token: bool,
     /// Formats that the registry serves: `crate`, `image`, `npm`, `pypi`, `maven`, `go`, `gem` or `file`.

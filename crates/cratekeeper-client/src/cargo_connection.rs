@@ -154,7 +154,9 @@ pub(crate) fn read_authorities(
         return Ok(None);
     };
 
-    let file = configured.or_else(|| openssl_probe::probe().cert_file);
+    // The probe does not know the file of macOS.
+    let of_macos = cfg!(target_os = "macos").then(|| PathBuf::from("/etc/ssl/cert.pem"));
+    let file = configured.or_else(|| openssl_probe::probe().cert_file).or(of_macos);
     let present = file.as_deref().map(read_pem).transpose()?.unwrap_or_default();
     Ok((!present.contains(&own)).then(|| format!("{present}\n{own}\n")))
 }

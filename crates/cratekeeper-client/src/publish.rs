@@ -80,7 +80,7 @@ pub(super) async fn run(
     workspace.package(&members, &arguments, false)?;
     let (new, known) = compare_all(members, &workspace, api).await?;
     if !new.is_empty() {
-        workspace.check_dependencies(&new)?;
+        workspace.check_dependencies(&new, api).await?;
         // The registry can reject a crate for reasons that cargo does not know. It should not do so only after a long build.
         if may_ask && (arguments.dry_run || !arguments.no_verify) {
             warnings = send(&new, &workspace, api, true).await?;
@@ -188,7 +188,7 @@ async fn send(
         let packed = PackedVersion {
             name: member.name.clone(),
             vers: member.version.clone(),
-            index_url: workspace.destination.index.clone(),
+            index_url: workspace.index.clone(),
         };
         let packed = serde_json::to_value(packed)?;
         body.extend(frame(&packed, &workspace.tarball(member)?));

@@ -51,7 +51,7 @@ async fn cargo_tells_two_registries_with_one_name_apart() {
 
     let login = "cargo login --registry crates";
     user.refused(&format!("cd theirs; echo second | {login}; cargo fetch"), &["401"]).await;
-    user.ok("cd ours; cargo update; env -u CRATEKEEPER_TOKEN $PROGRAM account list").await;
+    user.ok("cd ours; export CARGO_REGISTRIES_CRATES_TOKEN=first; cargo update; env -u CRATEKEEPER_TOKEN $PROGRAM account list").await;
     user.refused("cd ours; cargo logout --registry crates; cargo update", &["no token found"])
         .await;
     user.ok(&format!("cd ours; echo $CRATEKEEPER_TOKEN | {login}; cargo update")).await;

@@ -4,26 +4,30 @@ use std::io::Write;
 use std::process::Command;
 
 use anyhow::Context;
+use cratekeeper_api::SetupNames;
+use cratekeeper_domain::is_same_index;
 use cratekeeper_formats::client_settings::Registry;
 use tempfile::NamedTempFile;
 
-use super::{CA_VARIABLE, CargoConnection, PROVIDER, read_authorities};
+use super::{CA_VARIABLE, CargoConnection, NamedUrl, PLAIN_PROVIDER, PROVIDER, read_authorities};
 use crate::client::{Api, CargoFiles, REGISTRIES, Retry, is_same_url};
 use crate::user_settings::cause;
 
 pub(crate) struct CargoAccess {
     /// The values of `--config`.
     settings: Vec<String>,
-    /// They contain tokens.
-    variables: Vec<(String, String)>,
+    /// The registry and its mirrors, each with its token.
+    tokens: Vec<(NamedUrl, Option<String>)>,
     authorities: Option<NamedTempFile>,
     registry_name: String,
+    /// They include aliases, which get no token: during a migration, another product can still answer there.
+    indexes: Vec<String>,
 }
 
 impl CargoAccess {
     /// Adds only what cargo's configuration lacks, so vendored sources stay. `url` is the address under which manifests know the registry.
     pub(crate) async fn fetch(api: &Api, url: &str) -> anyhow::Result<CargoAccess> {
-        let names = api.get(&["setup"]).retry(Retry::OUTAGES).json().await?;
+        let names: SetupNames = api.get(&["setup"]).retry(Retry::OUTAGES).json().await?;
         let files = CargoFiles::here();
         let mut connection =
             CargoConnection::new(&Registry::new(url, &names).map_err(cause)?, &[&files]);
@@ -39,24 +43,36 @@ impl CargoAccess {
             missing.filter_map(|it| Some(format!("'{}'='{}'", it.key.join("'.'"), it.text()?)));
 
         let registries = connection.registries();
-        let mut variables = Vec::new();
-        for registry in registries.iter().filter(|it| it.gets_token) {
+        let own = registries.first().context("the registry serves no crates")?;
+        let (registry_name, named) = (own.name.clone(), [own.url.clone(), api.index_url()]);
+        let tokens = registries.into_iter().filter(|it| it.gets_token).map(|registry| {
             let passed = files.passed_token(&registry.url).filter(|it| it.is_from_variable);
-            let token = passed.as_ref().map(|it| it.token.as_str()).or(api.token());
-            variables.extend(registry.variables(token));
-        }
+            (registry, passed.map(|it| it.token).or_else(|| api.token().map(str::to_owned)))
+        });
 
         let authorities = read_authorities(api.ca_file(), &files)?.map(write_temporary).transpose();
         Ok(CargoAccess {
             settings: settings.collect(),
-            variables,
+            tokens: tokens.collect(),
             authorities: authorities.context("cannot write a temporary file")?,
-            registry_name: registries
-                .first()
-                .context("the registry serves no crates")?
-                .name
-                .clone(),
+            registry_name,
+            indexes: names.indexes.into_iter().chain(named).collect(),
         })
+    }
+
+    /// Leaves cargo the credentials that it has. Build scripts that run cargo need them, and do not get ours.
+    pub(crate) fn keep_credentials(&mut self, files: &CargoFiles) {
+        self.tokens.retain(|(NamedUrl { name, url, .. }, _)| {
+            let has_token = files.token(url).is_some_and(|it| !it.is_from_variable);
+            let has_keyring =
+                files.text(&[REGISTRIES, name, PROVIDER]).is_some_and(|it| it != PLAIN_PROVIDER);
+            files.index_of(name).is_none() || !(has_token || has_keyring)
+        });
+    }
+
+    /// Returns whether an index URL means this registry.
+    pub(crate) fn is_own_index(&self, index: &str) -> bool {
+        self.indexes.iter().any(|own| is_same_index(own, index))
     }
 
     /// Returns the name under which cargo then knows the registry.
@@ -73,13 +89,15 @@ impl CargoAccess {
     /// Also gives cargo the token. Build scripts and macros do not inherit it.
     pub(crate) fn authorize(&self, cargo: &mut Command) {
         self.configure(cargo);
-        cargo.envs(self.variables.iter().cloned());
-        for (name, token) in self.variables.iter().filter(|(name, _)| name.ends_with("_TOKEN")) {
+        for (name, value) in
+            self.tokens.iter().flat_map(|(it, token)| it.variables(token.as_deref()))
+        {
             // A build script that runs cargo may need the variable that the user has set.
-            if std::env::var(name).as_ref() != Ok(token) {
+            if name.ends_with("_TOKEN") && std::env::var(&name).as_ref() != Ok(&value) {
                 cargo
                     .args(["value=''", "force=true"].map(|it| format!("--config=env.{name}.{it}")));
             }
+            cargo.env(name, value);
         }
     }
 }

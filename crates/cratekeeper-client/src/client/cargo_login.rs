@@ -35,9 +35,13 @@ impl CargoFiles {
     /// Returns the token in a variable, unless it could be that of another registry with the same name.
     pub(crate) fn passed_token(&self, index: &str) -> Option<CargoToken> {
         let name = self.name_of(index)?;
+        let found = self.token_in_variable(name.clone())?;
+
+        // A shell profile can still export the token of the product that had this name before `setup`.
+        let is_left_over = !has_our_form(&found.token) && self.bound_token(index).is_some();
         let is_certain = self.variable(&name, "INDEX").is_some()
-            || self.namesakes(REGISTRIES, &name, index).is_empty();
-        self.token_in_variable(name).filter(|_| is_certain)
+            || !is_left_over && self.namesakes(REGISTRIES, &name, index).is_empty();
+        is_certain.then_some(found)
     }
 
     fn token_in_variable(&self, registry: String) -> Option<CargoToken> {
@@ -83,6 +87,11 @@ impl CargoToken {
         let (registry, token) = (registry.to_owned(), text.trim().to_owned());
         (!token.is_empty()).then_some(CargoToken { registry, token, is_from_variable })
     }
+}
+
+/// Returns whether a text looks like a token of Cratekeeper, or like the OIDC token of a job.
+fn has_our_form(token: &str) -> bool {
+    token.starts_with("ck_") || token.starts_with("ey") && token.split('.').count() == 3
 }
 
 /// Returns the variable with which `env` marks its token. It no longer matches once the job sets another one.
@@ -136,8 +145,10 @@ mod tests {
     fn a_lone_variable_wins_unless_its_name_has_two_urls() {
         let credentials = json!({TOKENS: {INDEX: "stored"}});
         let mut files = CargoFiles { credentials, ..config("my-crates", INDEX) };
-        set(&mut files, "TOKEN", "passed");
-        assert_eq!(tokens(&files), ["passed", ""]);
+        set(&mut files, "TOKEN", "Bearer eyJ.of.another");
+        assert_eq!(tokens(&files), ["stored", ""]);
+        set(&mut files, "TOKEN", "ck_passed");
+        assert_eq!(tokens(&files), ["ck_passed", ""]);
         assert_eq!(tokens(&files.followed_by(config("my-crates", OTHER))), ["stored", ""]);
     }
 

@@ -7,7 +7,8 @@ use anyhow::{Context, ensure};
 use super::CrateVersion;
 use super::cargo::Cargo;
 use super::package::{ListedPackage, parse};
-use crate::client::{Api, CargoFiles, is_same_url};
+use crate::cargo_connection::CargoAccess;
+use crate::client::{Api, CargoFiles};
 use crate::print::note;
 
 /// Returns the package of this folder. At the root of a workspace, all other members follow.
@@ -19,13 +20,15 @@ pub(super) async fn find_published(api: &Api, registry: &str) -> anyhow::Result<
     members.retain(|member| is_root || member.manifest_path == manifest);
     members.sort_by_key(|member| (member.manifest_path != manifest, member.name.clone()));
 
-    let indexes = [format!("sparse+{registry}/index/"), api.index_url()];
+    let access = CargoAccess::fetch(api, registry).await?;
+    // A single package is the user's choice. Its cargo may know this registry by an earlier address.
+    let is_single = members.len() == 1;
     let mut versions = Vec::new();
     for member in members {
         let version = CrateVersion { krate: member.name.clone(), version: member.version.clone() };
         if member.library().is_none() {
             note(format!("skipping {version}: it has no library"));
-        } else if !allows(&member, &indexes) {
+        } else if !is_single && !allows(&member, &access) {
             note(format!(
                 "skipping {version}: `publish` in its Cargo.toml does not allow {registry}"
             ));
@@ -43,9 +46,9 @@ pub(super) async fn find_published(api: &Api, registry: &str) -> anyhow::Result<
     Ok(versions)
 }
 
-/// Returns whether a package may be published to the registry with these indexes. A job that only documents may not define cargo's names.
-fn allows(member: &ListedPackage, indexes: &[String]) -> bool {
-    let is_ours = |index: &str| indexes.iter().any(|it| is_same_url(it, index));
+/// Returns whether a package may be published to this registry. A job that only documents may not define cargo's names.
+fn allows(member: &ListedPackage, access: &CargoAccess) -> bool {
+    let is_ours = |index: &str| access.is_own_index(index);
     let can_be_ours = |name: &String| {
         name != "crates-io" && CargoFiles::here().index_of(name).is_none_or(is_ours)
     };

@@ -14,8 +14,6 @@ pub(super) struct Destination {
     urls: Vec<String>,
     /// The value of `--registry`.
     flag: Option<String>,
-    /// The index as cargo knows it.
-    pub(super) index: String,
     pub(super) access: CargoAccess,
 }
 
@@ -29,11 +27,11 @@ impl Destination {
         let defined = files.definitions(REGISTRIES);
         let names = flag.into_iter().chain(defined.iter().map(|it| it.name.as_str()));
         let mut indexes = names.filter_map(|name| files.index_of(name));
-        let known = indexes.find_map(|index| Some((index.to_owned(), find_url(&urls, index)?)));
-        let (index, url) = known.unwrap_or_else(|| (api.index_url(), api.url()));
+        let url = indexes.find_map(|index| find_url(&urls, index)).unwrap_or(api.url());
 
-        let access = CargoAccess::fetch(api, url).await?;
-        let destination = Destination { files, urls, flag: flag.map(str::to_owned), index, access };
+        let mut access = CargoAccess::fetch(api, url).await?;
+        access.keep_credentials(&files);
+        let destination = Destination { files, urls, flag: flag.map(str::to_owned), access };
         match flag {
             Some(name) if !destination.has_name(name) => {
                 bail!("cannot publish: {}", destination.explain(name))
@@ -56,26 +54,54 @@ impl Destination {
             (Some(name), _) if !self.has_name(name) => bail!(
                 "cargo's default registry {}. To publish here, add `--registry {}`",
                 self.explain(name),
-                self.access.registry_name()
+                self.name()
             ),
             (_, Some(names)) if !names.iter().any(|name| self.has_name(name)) => {
-                bail!("its registry {}", self.explain(names.first().ok_or_else(forbidden)?))
+                let private = names.iter().find(|it| *it != CRATES_IO);
+                bail!(
+                    "its registry {}",
+                    self.explain(private.or(names.first()).ok_or_else(forbidden)?)
+                )
             }
             _ => Ok(()),
         }
     }
 
+    /// Returns whether one of these names is undefined, and could therefore mean this registry.
+    pub(super) fn is_unclear(&self, allowed: &[String]) -> bool {
+        let is_undefined = |name: &String| name != CRATES_IO && self.files.index_of(name).is_none();
+        self.flag.is_none() && allowed.iter().any(is_undefined)
+    }
+
+    /// Returns the name that manifests should use.
+    pub(super) fn name(&self) -> String {
+        let defined = self.files.definitions(REGISTRIES).into_iter().map(|it| it.name);
+        let known = self.flag.clone().into_iter().chain(defined).find(|name| self.has_name(name));
+        known.unwrap_or_else(|| self.access.registry_name().to_owned())
+    }
+
+    /// Returns the index for which cargo packages. If cargo knows several of ours, `--registry` decides, and then the workspace's dependencies.
+    pub(super) fn choose_index<'a>(&self, mut used: impl Iterator<Item = &'a str>) -> String {
+        let of_dependency = used.find(|index| self.flag.is_none() && self.has_index(index));
+        let known = of_dependency.or_else(|| self.files.index_of(&self.name()));
+        known.map_or_else(|| format!("sparse+{}/index/", self.urls[0]), str::to_owned)
+    }
+
+    fn has_index(&self, index: &str) -> bool {
+        self.access.is_own_index(index) || find_url(&self.urls, index).is_some()
+    }
+
     fn has_name(&self, name: &str) -> bool {
         match self.files.index_of(name) {
             _ if name == CRATES_IO => false,
-            Some(index) => find_url(&self.urls, index).is_some(),
+            Some(index) => self.has_index(index),
             None => name == self.access.registry_name(),
         }
     }
 
     /// Returns what a name of another registry means.
     fn explain(&self, name: &str) -> String {
-        let (here, own) = (&self.urls[0], self.access.registry_name());
+        let (here, own) = (&self.urls[0], self.name());
         match self.files.index_of(name) {
             _ if name == CRATES_IO => format!("`{name}` is crates.io, which needs `cargo publish`"),
             Some(index) => format!(

@@ -12,16 +12,18 @@ use tempfile::TempDir;
 
 use super::PublishArguments;
 use super::destination::Destination;
+use crate::client::{Api, Retry, if_found};
 use crate::passwords::without_passwords;
 use crate::print::note;
-use crate::text_file::read_text;
 
 /// First minor version of cargo 1 that packages crates which depend on each other.
 const CARGO_MINOR_MIN: u64 = 90;
 
 pub(super) struct Workspace {
     metadata: Metadata,
-    pub(super) destination: Destination,
+    destination: Destination,
+    /// The index of the destination, as cargo knows it.
+    pub(super) index: String,
 }
 
 /// The part of the output of `cargo metadata` that is needed here.
@@ -47,6 +49,12 @@ struct Dependency {
     kind: Option<String>,
     path: Option<PathBuf>,
     registry: Option<String>,
+}
+
+impl Dependency {
+    fn is_for_tests(&self) -> bool {
+        self.kind.as_deref() == Some("dev")
+    }
 }
 
 /// A crate of the workspace.
@@ -83,9 +91,13 @@ impl Workspace {
         command.args(["metadata", "--no-deps", "--format-version", "1"]);
         add_manifest_path(&mut command, arguments);
         destination.access.configure(&mut command);
-        let metadata = serde_json::from_str(&output_of(&mut command)?)
+        let metadata: Metadata = serde_json::from_str(&output_of(&mut command)?)
             .context("cannot read the output of `cargo metadata`")?;
-        Ok(Workspace { metadata, destination })
+
+        let dependencies = metadata.packages.iter().flat_map(|it| &it.dependencies);
+        let local = dependencies.filter(|it| it.path.is_some());
+        let index = destination.choose_index(local.filter_map(|it| it.registry.as_deref()));
+        Ok(Workspace { metadata, destination, index })
     }
 
     /// Returns the crates to publish.
@@ -106,6 +118,13 @@ impl Workspace {
             match self.destination.check(publish.as_deref()) {
                 Ok(()) => members.push(member.clone()),
                 Err(why) if is_named => bail!("cannot publish {member}: {why}"),
+                // Skipping it could publish half of a release.
+                Err(why) if publish.as_ref().is_some_and(|it| self.destination.is_unclear(it)) => {
+                    bail!(
+                        "cannot publish {member}: {why}. Define its registry, or add `--exclude {}`",
+                        member.name
+                    )
+                }
                 // `publish = false` becomes an empty list.
                 Err(_) if publish.as_ref().is_some_and(Vec::is_empty) => {}
                 Err(why) => note(without_passwords(&format!("Skipping {member}: {why}"))),
@@ -119,33 +138,48 @@ impl Workspace {
     }
 
     /// Fails before cargo would ask crates.io for a private name, and build what it finds there.
-    pub(super) fn check_dependencies(&self, members: &[Member]) -> anyhow::Result<()> {
+    pub(super) async fn check_dependencies(
+        &self,
+        members: &[Member],
+        api: &Api,
+    ) -> anyhow::Result<()> {
+        let registry = self.destination.name();
         let mut mistakes = Vec::new();
         for (member, dependency @ Dependency { name, .. }) in self.path_dependencies(members) {
-            if dependency.registry.is_none() && !self.is_public(dependency) {
-                mistakes.push(format!("cannot publish {member}: its dependency `{name}` has no `registry`, so it would come from crates.io."));
+            let package = self.metadata.packages.iter().find(|it| it.member.name == *name);
+            let allowed = package.and_then(|it| it.publish.as_ref());
+            if dependency.registry.is_some()
+                || allowed.into_iter().flatten().any(|it| it == CRATES_IO)
+            {
+                continue;
             }
+
+            // A path outside the workspace can be a checkout of a public crate, of which the registry has a fork.
+            let is_private = allowed.is_some()
+                || members.iter().any(|it| it.name == *name)
+                || package.is_some()
+                    && if_found(api.get(&["crates", name]).retry(Retry::OUTAGES).await)?.is_some();
+            if !is_private {
+                note(format!(
+                    "warning: {member} will take `{name}` from crates.io. If that crate is private, add `registry = \"{registry}\"` next to `path`"
+                ));
+                continue;
+            }
+            let hint = if dependency.is_for_tests() {
+                " If you remove its `version`, cargo leaves it out."
+            } else {
+                ""
+            };
+            mistakes.push(format!("cannot publish {member}: its dependency `{name}` has no `registry`, so it would come from crates.io.{hint}"));
         }
+
         mistakes.dedup();
         ensure!(
             mistakes.is_empty(),
-            "{}\nNext to `path`, add `registry = \"{}\"`. If the dependency is public, write `publish = [\"{CRATES_IO}\"]` in its own Cargo.toml",
-            mistakes.join("\n"),
-            self.destination.access.registry_name()
+            "{}\nNext to `path`, add `registry = \"{registry}\"`. If the dependency is public, write `publish = [\"{CRATES_IO}\"]` in its own Cargo.toml",
+            mistakes.join("\n")
         );
         Ok(())
-    }
-
-    fn is_public(&self, Dependency { name, path, .. }: &Dependency) -> bool {
-        let read_outsider = || {
-            let text = read_text(&path.as_ref()?.join("Cargo.toml")).ok()?;
-            let manifest: serde_json::Value = toml::from_str(&text).ok()?;
-            Vec::deserialize(&manifest["package"]["publish"]).ok()
-        };
-        let package = self.metadata.packages.iter().find(|it| it.member.name == *name);
-        let allowed: Option<Vec<String>> =
-            package.map_or_else(read_outsider, |it| it.publish.clone());
-        allowed.is_some_and(|names| names.iter().any(|it| it == CRATES_IO))
     }
 
     /// Leaves out development dependencies without a version, which cargo does not publish.
@@ -153,9 +187,7 @@ impl Workspace {
         let chosen = self.metadata.packages.iter().filter(|it| members.contains(&it.member));
         chosen
             .flat_map(|package| package.dependencies.iter().map(|it| (&package.member, it)))
-            .filter(|(_, it)| {
-                it.path.is_some() && (it.req != "*" || it.kind.as_deref() != Some("dev"))
-            })
+            .filter(|(_, it)| it.path.is_some() && (it.req != "*" || !it.is_for_tests()))
             .collect()
     }
 
@@ -163,7 +195,10 @@ impl Workspace {
     /// under its path, and would reuse them although the code has changed.
     fn create_build_directory(&self, members: &[Member]) -> anyhow::Result<Option<TempDir>> {
         let is_member = |name: &String| members.iter().any(|it| it.name == *name);
-        let is_needed = self.path_dependencies(members).iter().any(|(_, it)| is_member(&it.name));
+        let is_needed = self
+            .path_dependencies(members)
+            .iter()
+            .any(|(_, it)| !it.is_for_tests() && is_member(&it.name));
         let parent = self.metadata.target_directory.join("package");
         let created = is_needed.then(|| TempDir::with_prefix_in("verify-", &parent)).transpose();
         created.with_context(|| format!("cannot create a folder in {}", parent.display()))
@@ -177,8 +212,11 @@ impl Workspace {
         complete: bool,
     ) -> anyhow::Result<()> {
         let mut command = cargo();
-        command.args(["package", "--index", &self.destination.index]);
-        self.destination.access.authorize(&mut command);
+        command.args(["package", "--index", &self.index]);
+        // cargo has cached the dependencies under the sources that it already knows.
+        if !is_offline(arguments) {
+            self.destination.access.authorize(&mut command);
+        }
         for member in members {
             command.args(["--package", &member.name]);
             // If the user's options choose another target directory, the tarball of an earlier run must not be published.
@@ -242,6 +280,11 @@ impl Workspace {
 /// cargo sets the variable for programs that it runs, such as tests.
 fn cargo() -> Command {
     Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
+}
+
+fn is_offline(arguments: &PublishArguments) -> bool {
+    arguments.for_cargo.iter().any(|it| it == "--offline" || it == "--frozen")
+        || std::env::var_os("CARGO_NET_OFFLINE").is_some_and(|it| it == "true")
 }
 
 fn add_manifest_path(command: &mut Command, arguments: &PublishArguments) {

@@ -110,7 +110,7 @@ fn release_name(
                 "`{name}` is the name of another registry until now, whose token in `{of_token}` would go to {url}. Unset it, also in the profile of your shell."
             )));
         }
-        needs.note(format!("cargo prefers the token in `{of_token}` to the stored one."));
+        needs.note(format!("cargo prefers a Cratekeeper token in `{of_token}` to the stored one."));
     }
     if *gets_token || has_moved {
         for file in [CargoConfig, CargoCredentials] {
@@ -142,7 +142,7 @@ fn set_provider(needs: &mut ClientSettings, registry: &str, program: &str) {
 }
 
 fn explain_tools(needs: &mut ClientSettings, registry: &Registry) {
-    needs.note("cargo gets its token from this program, so keep that in its place. Projects must use the same names for these URLs. One that has such a name for another URL needs `cargo login` again.");
+    needs.note("cargo gets its token from this program, so do not move it. Projects must use the same registry names for these URLs. If a project uses one of these names for another registry, log in to that registry again.");
     if registry.needs_token()
         && registry.serves_public(Format::Crate)
         && find_program("cargo-audit").is_some()

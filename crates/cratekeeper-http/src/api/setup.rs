@@ -39,6 +39,7 @@ pub(crate) async fn show(
     let word = |format: Format| format.word().to_owned();
     Ok(Json(SetupNames {
         registry: app.settings.registry_name.clone(),
+        indexes: app.settings.rules.own_index_urls.clone(),
         needs_token: !app.is_public(),
         formats: app.formats().map(word).collect(),
         public_formats: app.public_formats().into_iter().map(word).collect(),
