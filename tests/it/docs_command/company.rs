@@ -53,6 +53,10 @@ async fn a_workspace_is_documented_as_it_was_published() {
     let page = first_page(&company, "kit").await;
     assert!(page.contains("fn.answer.html") && !page.contains("unreleased"), "{page}");
 
+    let earlier = "[registries.mine]\nindex = 'sparse+https://crates.example.com/earlier/index/'";
+    fs::write(job.home().join("config.toml"), earlier).unwrap();
+    document(&job).current_dir(&parts).ok().await;
+
     let member = document(&cargo).current_dir(&parts).ok().await;
     assert_snapshot!(member, @"documented parts@1.0.0: https://crates.example.com/docs/parts/1.0.0/parts/");
 }
@@ -62,6 +66,7 @@ async fn a_new_version_soon_has_documentation_or_a_log() {
     let company = Company::start_in(Scratch::new(), Setup::nodes(2), |_| {}).await;
     let admin = company.cluster.admin();
     let alice = admin.publisher("alice").await;
+    alice.must_publish("older", "1.0.0").await;
     let waits = r#"fn main() {
         let signal = std::env::temp_dir().join("continue");
         (0..6_000).take_while(|_| !signal.exists()).for_each(|_| std::thread::sleep(std::time::Duration::from_millis(100)));
@@ -73,8 +78,9 @@ async fn a_new_version_soon_has_documentation_or_a_log() {
     let worker = Worker::start(&company).await;
     worker.prints("building slow@1.0.0", 1).await;
 
-    let broken =
-        Package::new("broken", "1.0.0").source("compile_error!(\"<b>hunter2-hunter2</b>\");");
+    let broken = Package::new("broken", "1.0.0")
+        .package_lines("documentation = 'https://wiki.example.com/broken'")
+        .source("compile_error!(\"<b>hunter2-hunter2</b>\");");
     let kit = Package::new("kit", "1.0.0")
         .tables("[dependencies]\nhex = '0.4'\n")
         .source("pub use hex::encode;")
@@ -86,8 +92,11 @@ async fn a_new_version_soon_has_documentation_or_a_log() {
     assert!(documentation(&admin, "kit", "1.0.0").await.is_string());
     only_owners_see_the_log(&company, alice.token()).await;
 
-    // A release job uploads while the worker builds the same version.
+    // The interrupted build does not block the rest of the backlog.
     worker.prints("building slow@1.0.0", 2).await;
+    assert!(documentation(&admin, "older", "1.0.0").await.is_string());
+
+    // A release job uploads while the worker builds the same version.
     let of_job = Tar::new().file("slow/index.html", b"of the job").tarball();
     alice.store_docs("slow/1.0.0", of_job).await.expect_ok("the job's documentation");
     fs::write(worker.folder.join("cratekeeper-docs/build/tmp/continue"), "").unwrap();
@@ -109,6 +118,8 @@ async fn only_owners_see_the_log(company: &Company, owner: &str) {
         let page = visitor.with_token(token).get(path).await.expect_ok(path).text();
         assert!(page.contains("failed to build") && !page.contains("hunter2"), "{page}");
         assert_eq!(page.contains("error: &lt;b&gt;[redacted]&lt;/b&gt;"), sees, "{page}");
+        let overview = visitor.with_token(token).get("/crates/broken").await.text();
+        assert_eq!(overview.contains(path), sees, "{overview}");
     }
 }
 

@@ -272,7 +272,10 @@ impl Site {
         let refused = alice.store_docs("alices/1.0.0", archive).await;
         let shown = self.reader(alice).await.get(&self.page("alices")).await;
         assert_eq!((refused.status, shown.status), (409, 404));
-        for answer in [refused, shown] {
+
+        // Scripts of other authors must not learn which versions exist.
+        let unpublished = self.page("alices").replace("1.0.0", "9.0.0");
+        for answer in [refused, shown, self.reader(alice).await.get(&unpublished).await] {
             let text = answer.text();
             assert!(text.contains("needs a host name of its own"), "{text}");
         }

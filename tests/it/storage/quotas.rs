@@ -4,13 +4,13 @@ use std::fs;
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Answer, Cargo, Client, ClientNetwork, Cluster, MavenRepository, PackageUser, WebhookReceiver,
-    Wheel, docs_archive, installed_plugins, serving_everything, small_image, small_index,
-    wait_until,
+    Answer, Cargo, Cli, Client, ClientNetwork, Cluster, MavenRepository, PackageUser, Visitor,
+    WebhookReceiver, Wheel, docs_archive, installed_plugins, serving_everything, small_image,
+    small_index, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
-use serde_json::Value;
+use serde_json::{Value, json};
 use time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -96,6 +96,37 @@ async fn quotas_name_the_way_out() {
         images_are_refused(cluster, &alice)
     );
     assert_eq!(usage(cluster).await, before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_docs_worker_reports_a_full_quota_and_continues() {
+    let (mut calendar, receiver) = start().await;
+    let alice = member(&calendar.cluster).await;
+    let crates = ["anvils", "anvils2"];
+    for name in crates {
+        alice.must_publish(name, "1.0.0").await;
+    }
+    calendar.cluster.cli("team quota web 10B").ok().await;
+    wait_until("a warning", async || warnings(&receiver) == ["full"]).await;
+    calendar.advance_and_share(Duration::hours(3)).await;
+
+    let cluster = &calendar.cluster;
+    let (admin, cargo) = (cluster.admin(), cluster.cargo("worker"));
+    admin.create_account("docs", "publisher").await;
+    let scopes = json!({"name": "worker", "scopes": ["read", "docs"]});
+    let (_, token) = admin.create_token("docs", &scopes).await;
+    let follow = Cli::new("docs publish --follow").with_cargo(&cargo).current_dir(cargo.home());
+    let mut command = follow.login(&cluster.public_url, &token).into_command();
+    let _worker = command.spawn().expect("it starts");
+
+    let owner = Visitor::new(&cluster.public_url).with_token(alice.token());
+    for name in crates {
+        wait_until("the reason", async || {
+            let page = owner.get(&format!("/crates/{name}/1.0.0/docs")).await.text();
+            page.contains(WAY_OUT) && page.contains("The worker tries again")
+        })
+        .await;
+    }
 }
 
 /// Returns the commands with which each client publishes a new package.

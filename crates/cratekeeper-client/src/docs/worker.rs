@@ -103,13 +103,14 @@ impl Worker<'_> {
     /// Returns false if there is nothing to do.
     async fn document_next(&mut self, schedule: &mut Schedule<'_>) -> anyhow::Result<bool> {
         schedule.refresh().await?;
-        let Some((published, is_urgent)) = schedule.next() else {
+        let Some((published, can_wait)) = schedule.next() else {
             return Ok(false);
         };
 
         let outcome = tokio::select! {
             outcome = self.document(&published) => outcome,
-            () = schedule.wait_for_urgent(), if !is_urgent => {
+            () = schedule.wait_for_urgent(), if can_wait => {
+                schedule.postpone(&published);
                 line(format!("postponed {published} for a new version"));
                 return Ok(true);
             }
@@ -158,7 +159,7 @@ impl Worker<'_> {
     }
 
     async fn is_wanted(&self, published: &CrateVersion) -> anyhow::Result<bool> {
-        Ok(published.look_up(self.api).await?.is_some_and(|version| needs_docs(&version.listed)))
+        Ok(published.look_up_for_worker(self.api).await?.is_some_and(|it| needs_docs(&it.listed)))
     }
 
     /// Returns the registry's error unless it concerns only this crate. Otherwise, returns when to try again.
@@ -177,8 +178,9 @@ impl Worker<'_> {
         }
 
         // A report needs the same rights as an upload. So if it is accepted, the quota of the crate's team is used up.
+        let log = format!("{reason}\nThe worker tries again every 15 minutes.");
         if is_rejected(&error, &[StatusCode::FORBIDDEN])
-            && report::send(published, &reason, self.api).await?
+            && report::send(published, &log, self.api).await?
         {
             note(reason);
             return Ok(Some(now_ms() + RETRY_AFTER_MS));

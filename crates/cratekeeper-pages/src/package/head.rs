@@ -198,7 +198,9 @@ impl PackageHead {
             Format::Image => "Newest tag: ",
             _ => "Current version: ",
         };
-        let lacks_docs = self.documentation.is_none() || self.documented.is_some();
+        // If the manifest names documentation elsewhere, owners still need the link to the build log.
+        let lacks_docs = self.documented.is_some()
+            || self.documentation.as_ref().is_none_or(|it| self.manages && !it.starts_with('/'));
         html! {
             p.glance {
                 span {

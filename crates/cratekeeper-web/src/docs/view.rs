@@ -129,6 +129,9 @@ async fn explain_absence(
     asked: &str,
 ) -> Result<Response, ApiError> {
     let krate = reader.krate(name).await?;
+    // On a shared host, the scripts of other authors could read the answer.
+    reader.may_show(&krate.name)?;
+
     let (wanted, single) = (requirement(asked), Version::parse(asked).ok());
     let fitting = krate.versions.iter().filter(|one| match &single {
         Some(single) => single.without_build() == one.version.without_build(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 /// A node can have applied a change later than its time says.
-pub(super) const APPLIED_WITHIN_MS: u64 = 60 * 1000;
+const APPLIED_WITHIN_MS: u64 = 60 * 1000;
 
 /// Also contains the crates that need nothing. Otherwise, the next search would add the last ones again.
 #[derive(Default)]
@@ -42,9 +42,44 @@ impl Queue {
     }
 }
 
+/// The newest change that searches have found. It decides how far back the next search must go.
+#[derive(Default)]
+pub(super) struct NewestChange {
+    changed_ms: u64,
+    /// By the worker's clock, which can differ from the registry's.
+    found_ms: u64,
+}
+
+impl NewestChange {
+    pub(super) fn update(&mut self, changed_ms: u64, now_ms: u64) {
+        if self.changed_ms < changed_ms {
+            *self = NewestChange { changed_ms, found_ms: now_ms };
+        }
+    }
+
+    /// Returns the time before which a search that began at `searched_ms` has missed no change.
+    pub(super) fn complete_before(&self, searched_ms: u64) -> u64 {
+        if searched_ms < self.found_ms + APPLIED_WITHIN_MS {
+            self.changed_ms.saturating_sub(APPLIED_WITHIN_MS)
+        } else {
+            self.changed_ms + 1
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_burst_of_changes_is_searched_for_only_a_minute() {
+        let mut newest = NewestChange::default();
+        for (now_ms, expected) in [(5, 840_000), (60_004, 840_000), (60_005, 900_001)] {
+            newest.update(900_000, now_ms);
+            newest.update(899_000, now_ms);
+            assert_eq!(newest.complete_before(now_ms), expected);
+        }
+    }
 
     #[test]
     fn new_changes_come_before_old_ones() {

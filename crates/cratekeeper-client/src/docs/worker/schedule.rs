@@ -1,5 +1,6 @@
 //! Finds the versions that lack documentation, and decides which one the worker builds next.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use cratekeeper_base::now_ms;
 use cratekeeper_domain::limits::DAY_MS;
 use tokio::time::{Instant, sleep};
 
-use super::queue::{APPLIED_WITHIN_MS, Queue};
+use super::queue::{NewestChange, Queue};
 use crate::client::{Api, Retry, if_found};
 use crate::docs::CrateVersion;
 
@@ -19,6 +20,8 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(5);
 const FULL_SCAN_INTERVAL: Duration = Duration::from_secs(15 * 60);
 /// Pause after the versions of a crate could not be read.
 const REVISIT_AFTER_MS: u64 = 30 * 1000;
+/// How often new versions can interrupt the build of an older one. In a busy registry, a long build would otherwise never finish.
+const POSTPONEMENTS_MAX: u8 = 3;
 /// The search returns no more.
 const CRATES_MAX: usize = 10_000;
 const CRATES_PER_PAGE: usize = 100;
@@ -30,6 +33,7 @@ pub(super) struct Schedule<'a> {
     started_ms: u64,
     /// Changes before this time are in the queue, or done.
     since_ms: u64,
+    newest_change: NewestChange,
     asked_for_changes: Option<Instant>,
     last_full_scan: Instant,
 }
@@ -38,6 +42,7 @@ struct Job {
     published_ms: u64,
     /// True until the first attempt, if the version was published while the worker ran. All other jobs are the backlog.
     is_urgent: bool,
+    postponements: u8,
     /// `None` after an attempt that needs no repetition, until the crate changes.
     due_ms: Option<u64>,
 }
@@ -50,17 +55,26 @@ impl<'a> Schedule<'a> {
             jobs: BTreeMap::new(),
             started_ms: now_ms(),
             since_ms: 0,
+            newest_change: NewestChange::default(),
             asked_for_changes: None,
             last_full_scan: Instant::now(),
         }
     }
 
-    /// Returns the version to build next, and whether it is urgent.
+    /// Returns the version to build next, and whether an urgent one may interrupt it.
     pub(super) fn next(&self) -> Option<(CrateVersion, bool)> {
         let now_ms = now_ms();
         let due = self.jobs.iter().filter(|(_, job)| job.due_ms.is_some_and(|ms| ms <= now_ms));
-        let (published, job) = due.max_by_key(|(_, job)| (job.is_urgent, job.published_ms))?;
-        Some((published.clone(), job.is_urgent))
+        let (published, job) = due
+            .max_by_key(|(_, job)| (job.is_urgent, Reverse(job.postponements), job.published_ms))?;
+        Some((published.clone(), !job.is_urgent && job.postponements < POSTPONEMENTS_MAX))
+    }
+
+    /// Moves an interrupted build to the end of the backlog, so that it does not block shorter ones.
+    pub(super) fn postpone(&mut self, published: &CrateVersion) {
+        if let Some(job) = self.jobs.get_mut(published) {
+            job.postponements += 1;
+        }
     }
 
     /// Records an attempt, and when to repeat it.
@@ -104,11 +118,13 @@ impl<'a> Schedule<'a> {
             self.last_full_scan = Instant::now();
             self.since_ms = 0;
         }
+
+        let searched_ms = now_ms();
         for (name, changed_ms) in self.changed().await? {
-            let certain_ms = changed_ms.saturating_sub(APPLIED_WITHIN_MS);
-            self.since_ms = self.since_ms.max(certain_ms);
+            self.newest_change.update(changed_ms, now_ms());
             self.queue.add(name, changed_ms);
         }
+        self.since_ms = self.newest_change.complete_before(searched_ms);
         Ok(())
     }
 
@@ -153,8 +169,8 @@ impl<'a> Schedule<'a> {
             let published_ms = summary.published_at.ms();
             let is_newest = krate.max_version.as_ref() == Some(&summary.version);
             if needs_docs(version) && (is_newest || now_ms() < published_ms + NEW_WITHIN_MS) {
-                let job =
-                    Job { published_ms, is_urgent: published_ms >= self.started_ms, due_ms: None };
+                let is_urgent = published_ms >= self.started_ms;
+                let job = Job { published_ms, is_urgent, postponements: 0, due_ms: None };
                 self.jobs.entry(published).or_insert(job).due_ms.get_or_insert(0);
             } else {
                 self.jobs.remove(&published);
