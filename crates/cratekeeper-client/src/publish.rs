@@ -57,8 +57,24 @@ pub(super) struct PublishArguments {
     for_cargo: Vec<OsString>,
 }
 
+impl PublishArguments {
+    /// Removes an option of cargo that we must check and pass ourselves, and returns its value.
+    fn take_cargo_option(&mut self, name: &str) -> Option<String> {
+        let words =
+            Vec::from_iter(self.for_cargo.iter().map(|it| it.to_string_lossy().into_owned()));
+        let at = words.iter().position(|it| it.split('=').next() == Some(name))?;
+        let (value, last) = match words[at].split_once('=') {
+            Some((_, value)) => (value, at),
+            None => (words.get(at + 1)?.as_str(), at + 1),
+        };
+
+        self.for_cargo.drain(at..=last);
+        Some(value.to_owned())
+    }
+}
+
 pub(super) async fn run(
-    arguments: PublishArguments,
+    mut arguments: PublishArguments,
     api: &Api,
     output: Output,
 ) -> anyhow::Result<()> {
@@ -73,7 +89,14 @@ pub(super) async fn run(
         asked => asked.map(|()| true)?,
     };
 
-    let destination = Destination::find(api, arguments.registry.as_deref()).await?;
+    let registry = arguments.registry.take().or_else(|| arguments.take_cargo_option("--registry"));
+    let destination = Destination::find(api, registry.as_deref()).await?;
+    if let Some(index) = arguments.take_cargo_option("--index")
+        && !destination.has_index(&index)
+    {
+        bail!("cannot publish: `--index` is {index}, but this command calls {}", api.url());
+    }
+
     let workspace = Workspace::read(&arguments, destination)?;
     let members = workspace.members(&arguments)?;
     // Their files show which versions are published already. For that, nothing has to be built or resolved.

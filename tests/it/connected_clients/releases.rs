@@ -49,7 +49,12 @@ async fn a_crate_goes_only_to_the_registry_that_was_named() {
     error: cannot publish never 1.0.0: `publish` in its Cargo.toml does not allow it
     error: cannot publish any 1.0.0: cargo's default registry `staging` is sparse+https://staging.invalid/index/, but this command calls https://crates.example.com. Choose the registry with `--server` or `cratekeeper login`. To publish here, add `--registry crates`
     ");
-    user.refused(&format!("{PUBLISH} -- --registry staging"), &[]).await;
+    user.refused(&format!("{PUBLISH} -- --registry staging"), &["`staging` is"]).await;
+    user.refused(
+        &format!("{PUBLISH} -- --index=sparse+https://staging.invalid/"),
+        &["`--index` is"],
+    )
+    .await;
 
     write_member(&user, "lost", "publish = ['acme']", "");
     let unclear = user.refused(PUBLISH, &[]).await;
@@ -68,7 +73,7 @@ async fn a_crate_goes_only_to_the_registry_that_was_named() {
     // As behind a port forward, cargo knows only the public address.
     let direct = format!("https://{}", company.cluster.nodes[0].http);
     let _network = network.with(&direct);
-    let options = format!("--server {direct} --ca-file $CA --registry crates");
+    let options = format!("--server {direct} --ca-file $CA -- --registry crates");
     user.ok(&format!("{SETUP} cargo; export CRATEKEEPER_TOKEN=$TOKEN; {PUBLISH} {options}")).await;
 }
 

@@ -87,7 +87,7 @@ impl Destination {
         known.map_or_else(|| format!("sparse+{}/index/", self.urls[0]), str::to_owned)
     }
 
-    fn has_index(&self, index: &str) -> bool {
+    pub(super) fn has_index(&self, index: &str) -> bool {
         self.access.is_own_index(index) || find_url(&self.urls, index).is_some()
     }
 
