@@ -65,6 +65,8 @@ async fn documentation_links_between_private_crates() {
     let removed = docs(&cluster, &cargo, &anvils, &["remove", "anvils@1.0.0"]).await;
     removed.says(&["removed the documentation of anvils@1.0.0"]);
     assert_eq!(documentation(&admin, "anvils", "1.0.0").await, Value::Null);
+    let status = admin.get("/crates/anvils/1.0.0/docs").await.text();
+    assert!(status.contains("1.0.0 was removed"), "{status}");
     let lost = docs(&cluster, &cargo, &cargo.home(), &["publish"]).await;
     lost.says(&["there is no `Cargo.toml` here"]);
 }
@@ -132,6 +134,8 @@ async fn the_worker_documents_what_ci_has_not() {
     assert_eq!(children(id), "", "a build continues");
     worker.is_stopped_during_a_build(running, &admin).await;
 
+    // With equal dates, the worker would build this crate before `anvils`.
+    admin.delete("/api/v1/crates/curious/1.0.0/docs").await.expect_ok("a removal");
     let _running = worker.start("second");
     publish_long_ago(&admin, &Package::new("anvils", "1.3.0")).await;
     worker.prints("second", "documented anvils@1.3.0\n").await;
@@ -143,7 +147,7 @@ async fn the_worker_documents_what_ci_has_not() {
     assert_eq!(log.matches("cannot document broken@1.0.0").count(), 1, "{log}");
     assert!(log.contains("it is broken"), "{log}");
     let log = worker.log("second");
-    assert!(!log.contains("broken"), "{log}");
+    assert!(!log.contains("broken") && !log.contains("curious"), "{log}");
 }
 
 /// The IDs of the processes that this one has started. Its first thread adopts all of them.

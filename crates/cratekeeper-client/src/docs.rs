@@ -4,6 +4,8 @@ mod build;
 mod cargo;
 mod package;
 mod publish;
+#[cfg(target_os = "linux")]
+mod removal;
 mod source;
 mod toolchain;
 #[cfg(target_os = "linux")]

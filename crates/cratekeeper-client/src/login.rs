@@ -92,7 +92,7 @@ pub(crate) async fn login(
     if let Some(replaced) = replaced.filter(|it| it.token != login.token) {
         let server = replaced.server;
         note(format!(
-            "The token of your last login was not revoked. You can do that at {server}/me."
+            "If the token of your last login is still valid, you can revoke it at {server}/me."
         ));
     }
     warn_of_variables(&login, &api.index_url());

@@ -94,7 +94,12 @@ pub(super) async fn run(command: PolicyCommand, api: &Api, output: Output) -> an
         PolicyCommand::Deny(arguments) => denials::deny(&arguments, api, output).await,
         PolicyCommand::Problems => {
             let list = api.get(&["problems"]).all("crates").await?;
-            print::answer_as(output, &list, problems::print)
+            print::answer_as(output, &list, |list| {
+                problems::print(list);
+                note(
+                    "This list covers only direct dependency requirements and licenses. For findings in lock files and SBOMs, run `cratekeeper audit NAME@VERSION` or `cratekeeper audit --team TEAM`.",
+                );
+            })
         }
     }
 }

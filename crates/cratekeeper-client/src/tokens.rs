@@ -9,7 +9,7 @@ use super::Global;
 use super::expiry::Expiry;
 use super::print::{self, commas, line, note, or_dash, table};
 use super::typed;
-use crate::client::parse;
+use crate::client::{Api, parse};
 use crate::node::OfNode;
 use crate::terminal::lost_output;
 
@@ -50,7 +50,7 @@ pub(super) struct CreateArguments {
     /// Purpose of the token, such as `ci` or `laptop`.
     #[arg(long)]
     name: String,
-    /// publish-new, publish-update, yank, change-owners, read, read-matching, policy, docs, sbom or admin; may be repeated. Default: the first five.
+    /// publish-new, publish-update, yank, change-owners, read, read-matching, policy, docs, sbom or admin; may be repeated. Default: the first five, or read for a reader.
     #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',')]
     scopes: Vec<String>,
     /// Allow changes only to these packages: the name of a crate, the ID of another package, or a prefix with `*`, such as `image:platform/*`; may be
@@ -86,8 +86,7 @@ pub(super) async fn run(command: ApiCommand, global: &Global) -> anyhow::Result<
 async fn create(arguments: CreateArguments, global: &Global) -> anyhow::Result<()> {
     let api = global.api()?;
     let CreateArguments { login, name, scopes, crates, expires } = arguments;
-    let scopes =
-        if scopes.is_empty() { PUBLISHER_SCOPES.map(str::to_owned).to_vec() } else { scopes };
+    let scopes = if scopes.is_empty() { default_scopes(&login, &api).await } else { scopes };
     let new =
         NewToken { name, scopes, crates, expires_at: expires.map(Expiry::rfc3339).transpose()? };
     let answer = api.post(&["accounts", &login, "tokens"]).body(&new).await?;
@@ -103,6 +102,19 @@ async fn create(arguments: CreateArguments, global: &Global) -> anyhow::Result<(
         );
     }
     Ok(())
+}
+
+/// Only administrators can read other accounts. If the role is unknown, the request for the token reports the reason.
+async fn default_scopes(login: &str, api: &Api) -> Vec<String> {
+    let account = match api.me().await {
+        Ok(me) if me.account.login.eq_ignore_ascii_case(login) => Some(me.account),
+        Ok(_) => api.get(&["accounts", login]).json().await.ok(),
+        Err(_) => None,
+    };
+    if account.is_some_and(|it| it.role == "reader") {
+        return vec!["read".to_owned()];
+    }
+    PUBLISHER_SCOPES.map(str::to_owned).to_vec()
 }
 
 fn list(list: TokenList) {

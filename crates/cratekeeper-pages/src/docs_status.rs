@@ -15,6 +15,8 @@ pub enum DocsObstacle {
     /// The registry cannot show documentation of the crate, for this reason.
     Configuration(String),
     NotBuilt,
+    /// The version still exists, unlike with `Removed`.
+    DocsRemoved,
     Failed {
         time_ms: u64,
         log: String,
@@ -38,6 +40,9 @@ impl DocsObstacle {
             DocsObstacle::Configuration(reason) => reason.clone(),
             DocsObstacle::NotBuilt => format!(
                 "the documentation of {release} is not built yet. If the version is new and this registry has a documentation worker, try again in a few minutes. Otherwise, an owner can run {command}"
+            ),
+            DocsObstacle::DocsRemoved => format!(
+                "the documentation of {release} was removed. To restore it, an owner can run {command}"
             ),
             DocsObstacle::Failed { .. } => format!(
                 "the documentation of {release} failed to build. The crate's owners can read the log. They can then publish a corrected version, or run {command} on a computer where it builds"

@@ -62,7 +62,7 @@ impl SearchPage<'_> {
                     (self.elsewhere.in_use(&marks))
                     (self.elsewhere.reported(frame, &rest))
                     @if self.results.total == 0 && !self.has_other_results() { (self.nothing(&rest)) }
-                    (self.elsewhere.unused(frame, &self.setup, &rest, wants_crates))
+                    (self.elsewhere.unused(frame, &self.setup, &rest, wants_crates, self.results.total > 0))
                 }
                 @if has_filters { aside #filters aria-label="Order and filters" { (self.filters(frame, !words.is_empty())) } }
             }

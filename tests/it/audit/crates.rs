@@ -33,7 +33,7 @@ async fn cargo_publish_is_enough_for_an_audit_on_any_node() {
 
     publish("kit", "smallvec = '1'", "1.6.0").await;
     assert_snapshot!(company.cli("audit kit@1.0.0 --fail-on low").ok().await, @"
-    kit 1.0.0: library, judged by its requirements; no known vulnerabilities
+    kit 1.0.0: library, audited by its dependency requirements; no known vulnerabilities
     Note: The users of a library choose the versions of its dependencies. So only direct dependencies count, and only if all matching versions have an advisory.
     ");
     assert_snapshot!(company.cli("sbom get kit@1.0.0").fails().await, @"error: `kit@1.0.0` has no SBOM, because the users of a library choose the versions of its dependencies. `cratekeeper sbom upload` stores one");
@@ -46,7 +46,7 @@ async fn cargo_publish_is_enough_for_an_audit_on_any_node() {
         Visitor::trusting(&company.cluster.nodes[2].url(), &authority).with_token(admin.token());
     for (path, text) in [
         ("/search?q=sound", "no open findings"),
-        ("/crates/kit/vulnerabilities", "judged by its requirements"),
+        ("/crates/kit/vulnerabilities", "audited by its dependency requirements"),
     ] {
         let page = visitor.get(path).await.expect_ok(path).text();
         assert!(page.contains(text) && !page.contains("not completely checked"), "{page}");
@@ -62,6 +62,7 @@ async fn cargo_publish_is_enough_for_an_audit_on_any_node() {
     Note: 1 package is from this registry, so advisories about public packages do not apply.
     ");
     assert_eq!(problems(&admin).await, ["tool vulnerable"]);
+    assert_snapshot!(company.cli("policy problems").succeeds().await.stderr, @"This list covers only direct dependency requirements and licenses. For findings in lock files and SBOMs, run `cratekeeper audit NAME@VERSION` or `cratekeeper audit --team TEAM`.");
     assert_eq!(listed(&admin, "crates-io/smallvec@1.6.0").await, ["tool"]);
     let download = company.cli("sbom get tool@1.0.0").ok().await;
     assert_eq!(urls(&download), ["pkg:cargo/kit@1.0.0", "pkg:cargo/smallvec@1.6.0"]);
@@ -116,7 +117,7 @@ async fn only_a_crate_that_was_read_and_understood_is_clean() {
         "[dependencies]\nzip = { version = '1', registry-index = 'sparse+https://old.example/' }";
     admin.publish(&Package::new("flawed", "1.0.0").tables(proxied)).await.expect_ok("a fork");
     assert_snapshot!(cluster.cli("audit flawed@1.0.0").ok().await, @"
-    flawed 1.0.0: library, judged by its requirements; no known vulnerabilities in those that were checked
+    flawed 1.0.0: library, audited by its dependency requirements; no known vulnerabilities in those that were checked
     Note: Crates from the project or from Git have the name and version of public crates with advisories: flawed 1.0.0 (TEST-flawed). If they are copies, the advisories apply.
     Note: Not checked, because their registry is not crates.io: zip.
     Note: The users of a library choose the versions of its dependencies. So only direct dependencies count, and only if all matching versions have an advisory.

@@ -44,6 +44,11 @@ async fn private_names_are_never_sent_upstream() {
             client.get(&format!("{path}/{name}")).await;
         }
     }
+    wait_until("a part of a private name gets no command", async || {
+        let page = client.get("/search?q=tools").await.text();
+        page.contains("/crates/our_tools") && !page.contains("cargo add tools")
+    })
+    .await;
     let mut requests = upstream.requests();
     requests.retain(|request| request.path != "/index/config.json");
     assert!(requests.is_empty(), "{requests:?}");

@@ -223,6 +223,16 @@ async fn a_list_without_crates_says_how_to_list_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_default_scopes_fit_a_reader() {
+    let cluster = Setup::nodes(1).start().await;
+    cluster.cli("account create rita --role reader").ok().await;
+    let token = cluster.cli("token create rita --name laptop").ok().await;
+    let me = Cli::new("whoami --output json").login(&cluster.public_url, token.trim()).ok().await;
+    let me: Value = serde_json::from_str(&me).expect("JSON");
+    assert_snapshot!(me["token"]["scopes"], @r#"["read"]"#);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn users_need_not_know_their_own_login() {
     let cluster = Setup::nodes(1).start().await;
     for line in ["account create bob --role publisher", "team create shop", "team add shop bob"] {

@@ -82,7 +82,7 @@ async fn a_search_offers_only_right_commands_on_one_node() {
     wait_until("a program is installed", async || {
         let page = search(&anyone, "hammer").await;
         assert!(!page.contains("cargo add"), "{page}");
-        page.contains("cargo install --registry")
+        page.contains("cargo install --locked --registry")
     })
     .await;
     for (query, part) in [

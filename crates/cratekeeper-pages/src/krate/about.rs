@@ -78,7 +78,10 @@ impl CrateAbout {
             @if self.lacks_docs && self.has_library {
                 div.wide {
                     dt { "Documentation" }
-                    dd { "None for this version yet. Add it with " code { "cratekeeper docs publish " (head.id) "@" (facts.version) } }
+                    dd {
+                        a href={ "/crates/" (head.id) "/" (facts.version) "/docs" } { "See why it is missing" }
+                        ", or add it with " code { "cratekeeper docs publish " (head.id) "@" (facts.version) }
+                    }
                 }
             }
             @if let Some(logged) = &self.logged { (logged.render(frame)) }

@@ -73,8 +73,11 @@ impl Elsewhere {
         setup: &Setup,
         name: &str,
         wants_crates: bool,
+        has_results: bool,
     ) -> Markup {
         match &self.maybe_in {
+            // The name is then probably a part of ours, or a typo. Anyone can publish a crate with it.
+            Some(upstream) if wants_crates && has_results => unused_notice(name, upstream),
             Some(upstream) if wants_crates => {
                 unused_crate(frame, setup, name, upstream, self.original_index.as_deref())
             }
@@ -123,6 +126,10 @@ fn unused_crate(
     index: Option<&str>,
 ) -> Markup {
     let install = Install::Mirrored { upstream: upstream.as_str(), index, name, version: None };
+    html! { (unused_notice(name, upstream)) (setup.install(frame, &install)) }
+}
+
+fn unused_notice(name: &str, upstream: &UpstreamName) -> Markup {
     html! {
         div.card {
             h2 { "Looking for “" (name) "” from " (upstream) "?" }
@@ -131,6 +138,5 @@ fn unused_crate(
                 "Check the spelling first, because attackers publish crates with similar names."
             }
         }
-        (setup.install(frame, &install))
     }
 }

@@ -57,6 +57,7 @@ impl SetupPage<'_> {
                 (setup_commands(frame))
                 p {
                     "Paste your token when the first command asks for it. "
+                    @if frame.public_url.starts_with("https:") { "With a private CA, add " code { "--ca-file FILE" } " to that command. " }
                     code { "setup" } " finds your clients, shows what it would change, and asks. "
                     code { "cratekeeper setup --undo" } " restores your settings."
                 }

@@ -44,7 +44,7 @@ pub(super) fn summary(report: &AuditReport, counts: &Counts) -> String {
         return "not checked".to_owned();
     }
     let mut parts = vec![match report.packages {
-        _ if counts.is_library => "library, judged by its requirements".to_owned(),
+        _ if counts.is_library => "library, audited by its dependency requirements".to_owned(),
         0 => "no dependencies".to_owned(),
         count => counted(count, "package"),
     }];

@@ -2,9 +2,11 @@
 
 use cratekeeper_base::patience;
 use cratekeeper_cluster::VersionSummary;
-use cratekeeper_domain::CrateName;
+use cratekeeper_domain::{CrateEvent, CrateName, Event};
+use cratekeeper_http::api::package::history::package_events;
 use cratekeeper_http::cargo::documentation::must_be_shown;
 use cratekeeper_http::limits::README_WAIT_MAX;
+use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{DocsObstacle, VersionUrl};
 use tokio::time::timeout;
 
@@ -29,6 +31,15 @@ pub(crate) async fn find_obstacle(
     }
     if let Err(rejection) = must_be_shown(app, krate) {
         return DocsObstacle::Configuration(rejection.sentence);
+    }
+
+    let (id, removal) =
+        (krate.id(), Event::Crate(CrateEvent::DocsRemoved { version: version.version.clone() }));
+    let removals = read_blocking(app, move |app| {
+        Ok(package_events(&app.cluster, &id, |event| *event == removal, None, 1)?.0)
+    });
+    if removals.await.is_ok_and(|events| !events.is_empty()) {
+        return DocsObstacle::DocsRemoved;
     }
 
     match timeout(patience(README_WAIT_MAX), failures::read(app, &checksum)).await {

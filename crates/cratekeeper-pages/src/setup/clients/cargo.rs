@@ -58,6 +58,9 @@ fn configure(registry: &Registry<'_>, needs: ClientSettings) -> Step {
     Step::new("Add to ~/.cargo/config.toml", text)
         .when(registry.is_closed, |step| log_in(step, &names))
         .notes(needs.notes)
+        .when(registry.frame.public_url.starts_with("https:"), |step| {
+            step.note("With a private CA, set `cainfo` under `[http]` to its certificate file.")
+        })
         .note("On Windows, `~` is `%USERPROFILE%`. You need cargo 1.74 or newer.")
 }
 
@@ -88,7 +91,7 @@ pub(in crate::setup) fn install(
     };
     let line = format!("{name} = {{ version = \"{requirement}\", registry = \"{own}\" }}");
     let named = programs.get(..PROGRAMS_MAX).unwrap_or(programs).join(", ");
-    let install = format!("cargo install --registry {own} {wanted}");
+    let install = format!("cargo install --locked --registry {own} {wanted}");
     let is_program = !programs.is_empty();
     Step::default()
         .when(library || !is_program, |_| {
