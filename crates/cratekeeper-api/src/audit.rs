@@ -72,8 +72,12 @@ pub struct Upgrade {
     pub package: AuditedPackage,
     /// The highest one of `findings`.
     pub severity: String,
-    /// The lowest version that fixes all `findings`, or a bound such as `>0.7.19` if the advisory names no version. Null if one of them has no fix.
+    /// The lowest version that fixes all `findings`. Null if one of them has no fix.
     pub fixed_in: Option<String>,
+    /// A bound such as `>0.7.19`, if the advisory names no version with the fix. `fixed_in` is then the next number, which may not exist.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub fix_bound: Option<String>,
     /// The most severe first.
     pub findings: Vec<Finding>,
 }
@@ -106,7 +110,7 @@ pub struct UncheckedEntry {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct Finding {
     pub package: AuditedPackage,
-    /// The CVE if there is one, or else the ID of the report.
+    /// The CVE if OSV has one, or else the ID of the report.
     pub advisory: String,
     /// Its other IDs.
     pub aliases: Vec<String>,
@@ -123,6 +127,10 @@ pub struct Finding {
     /// Address of the full report.
     pub url: String,
     pub fixed_in: Option<String>,
+    /// A bound such as `>0.7.19`, if the advisory names no version with the fix. `fixed_in` is then the next number, which may not exist.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub fix_bound: Option<String>,
     /// Why it is folded: `no_fix`, `unimportant` (according to its distribution, or an unrated note), `kernel` (an image contains only the headers), or
     /// `distribution` (only the distribution can rebuild the package that contains it).
     pub folded: Option<String>,

@@ -74,6 +74,10 @@ pub struct OverviewFinding {
     /// The affected package and its version, such as `npm lodash 4.17.15`.
     pub component: String,
     pub fixed_in: Option<String>,
+    /// A bound such as `>0.7.19`, if the advisory names no version with the fix. `fixed_in` is then the next number, which may not exist.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub fix_bound: Option<String>,
     /// The newest release in use that it affects: a version, a tag or a digest.
     pub release: String,
 }

@@ -11,6 +11,7 @@ impl AuditReport {
             package: finding.package.clone(),
             severity: finding.severity.clone(),
             fixed_in: finding.fixed_in.clone(),
+            fix_bound: finding.fix_bound.clone(),
             findings: vec![finding.clone()],
         }))
     }
@@ -27,7 +28,7 @@ impl AuditedPackage {
 impl Upgrade {
     /// Returns the cells for the severity and the fix.
     pub fn verdict(&self) -> (&str, &str) {
-        let fix = self.fixed_in.as_deref();
+        let fix = self.fix_bound.as_deref().or(self.fixed_in.as_deref());
         if self.findings.iter().any(|finding| finding.malware) {
             return ("malware", fix.unwrap_or("remove it"));
         }
@@ -47,10 +48,9 @@ impl Finding {
             return dismissal.terms();
         }
 
-        // Only OSV has summaries, and cargo's users know RustSec's ID better than the CVE.
-        let rustsec =
-            self.aliases.iter().find(|id| self.summary.is_empty() && id.starts_with("RUSTSEC-"));
-        let text = rustsec.unwrap_or(&self.summary);
+        // RustSec's advisories have no summary here, and keep their own ID.
+        let cve = self.aliases.iter().find(|id| self.summary.is_empty() && id.starts_with("CVE-"));
+        let text = cve.unwrap_or(&self.summary);
         match self.folded.as_deref().or(self.informational.as_deref()) {
             Some(cause) if cause != "no_fix" && self.unrated_note().is_none() => {
                 format!("({cause}) {text}")

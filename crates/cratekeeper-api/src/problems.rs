@@ -38,6 +38,10 @@ pub struct Problem {
     pub rule: Option<String>,
     /// First later version without a problem.
     pub fixed_in: Option<String>,
+    /// A bound such as `>0.7.19`, if the advisory names no version with the fix. `fixed_in` is then the next number, which may not exist.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub fix_bound: Option<String>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

@@ -125,7 +125,7 @@ pub const FEATURE_LEVELS: [FeatureLevel; 24] = [
     FeatureLevel {
         level: 24,
         since: "0.7.0",
-        allows: "uploads of documentation that never replace a concurrent one",
+        allows: "uploads of documentation that never replace a concurrent one, and CVE IDs and severity rules for crates",
     },
 ];
 
@@ -278,6 +278,12 @@ impl Feature {
 
     /// Documentation that is stored only if the version has none. An older leader would replace it.
     pub const KEPT_DOCS: Feature = Feature::at(24, "this needs");
+
+    /// Other IDs of RustSec's advisories. An older node would ignore them in rules and exceptions, and an older leader would drop them.
+    pub const ADVISORY_ALIASES: Feature = Feature::at(24, "this needs");
+
+    /// An older leader would call such a rule invalid, and reject every policy that keeps it.
+    pub const CRATE_SEVERITY: Feature = Feature::at(24, "rules with `crate` and `severity` need");
 }
 
 impl Feature {

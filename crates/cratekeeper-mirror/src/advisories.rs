@@ -125,6 +125,12 @@ impl LeaderTask for Recorder<'_> {
         self.advisories.may_record().then(|| cluster.time_ms())
     }
 
+    /// The aliases are recorded as soon as the feature level allows them.
+    fn revision(&self) -> u64 {
+        let level = self.advisories.cluster.feature_level();
+        level.is_ok_and(|level| Feature::ADVISORY_ALIASES.level <= level).into()
+    }
+
     fn run(&mut self, _: LeaderTurn) -> BoxFuture<'_, Duration> {
         Box::pin(async move {
             let result = self.advisories.read(self.source, &mut self.missing).await;

@@ -12,7 +12,7 @@ use serde_json::json;
 use time::format_description::well_known::Rfc3339;
 use time::{Duration, OffsetDateTime};
 
-use super::{cargo_with_mirror, locked_version};
+use super::{cargo_with_mirror, locked_version, offline_settings};
 use crate::audit::findings::audit_file;
 
 const CRITICAL: &str =
@@ -20,8 +20,8 @@ const CRITICAL: &str =
 /// The crate, further fields, and the safe versions of `RUSTSEC-1` and the following ones.
 const ADVISORIES: [[&str; 3]; 7] = [
     ["engine", CRITICAL, "patched = ['>=2.0.0']\nunaffected = ['<1.1.0']"],
-    ["web", "aliases = ['GHSA-bbbb']", "patched = ['>0.7.19']"],
-    ["web", "aliases = ['GHSA-bbbb']", "patched = ['>0.7.19']"],
+    ["web", "aliases = ['CVE-2021-2']", "patched = ['>0.7.19']"],
+    ["web", "aliases = ['CVE-2021-2']", "patched = ['>0.7.19']"],
     ["hijacked", "categories = ['malicious']", "patched = []\nunaffected = ['<1.1.0', '>1.1.0']"],
     ["old", "informational = 'unmaintained'", "patched = []\nunaffected = ['>1.1.0']"],
     ["old", "informational = 'unsound'", "patched = []"],
@@ -78,7 +78,48 @@ async fn recalls_rules_and_dismissals_know_aliases() {
     publish_car(&cluster, "engine", "1.1").await;
     cluster.cli("audit dismiss CVE-2021-1 car --reason unused --for 1d").ok().await;
     let report = as_json(&cluster, "audit car@1.0.0").await;
-    assert_eq!(report["dismissed"][0]["aliases"], json!(["RUSTSEC-1", "GHSA-aaaa"]));
+    assert_eq!(report["dismissed"][0]["advisory"], "RUSTSEC-1");
+    assert_eq!(report["dismissed"][0]["aliases"], json!(["CVE-2021-1", "GHSA-aaaa"]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn aliases_wait_for_their_feature_level_also_in_bundles() {
+    let upstream = Upstream::start().await;
+    let capped = |it: Setup| it.set("cluster.feature_level_max", 23);
+    let offline = Setup::nodes(1).set("upstream.crates-io", offline_settings(&upstream));
+    let (mut source, mut air_gapped) =
+        tokio::join!(start(&upstream, capped), capped(offline).start());
+    let raise_level = async |cluster: &mut Cluster| {
+        let history = cluster.admin().recorded("feature_level_raised", 0).await;
+        cluster.nodes[0].unset("cluster.feature_level_max");
+        restart(cluster).await;
+        cluster.admin().recorded("feature_level_raised", history.len() + 1).await;
+    };
+
+    let file = source.scratch.path().join("policy.toml");
+    let conditions = "upstream = 'crates-io', crate = 'web', severity = 'low'";
+    fs::write(&file, format!("rule = [{{ name = 'a', deny = {{ {conditions} }} }}]")).unwrap();
+    let refusal = source.cli("policy apply").arg(file).fails().await;
+    assert_snapshot!(refusal.split(" (request").next().unwrap(), @"error: rules with `crate` and `severity` need feature level 24, and the cluster is at level 23; upgrade all nodes, and remove `cluster.feature_level_max`");
+
+    source.admin().set_rules(json!([{"name": "one", "deny": {"advisory": "CVE-2021-1"}}])).await;
+    assert_eq!(download(&source).await, 200);
+    let bundle = source.scratch.path().join("bundle.tar");
+    let import = async |from: &Cluster, to: &Cluster| {
+        from.cli("upstream export --to").arg(&bundle).ok().await;
+        to.cli("upstream import").arg(&bundle).ok().await;
+        fs::remove_file(&bundle).unwrap();
+        download(to).await
+    };
+    assert_eq!(import(&source, &air_gapped).await, 200);
+
+    raise_level(&mut source).await;
+    source.admin().recorded("advisories_read", 2).await;
+    assert_eq!(download(&source).await, 403);
+    assert_eq!(import(&source, &air_gapped).await, 200);
+
+    raise_level(&mut air_gapped).await;
+    assert_eq!(import(&source, &air_gapped).await, 403);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -120,6 +161,9 @@ async fn an_upgrade_adds_aliases_and_repeats_no_webhook() {
     has_sent(4).await;
     let types = json!(Vec::from_iter(receiver.accepted().iter().map(|it| &it["type"])));
     assert_snapshot!(types, @r#"["version.published","vulnerability.found","version.refused","version.published"]"#);
+
+    cluster.nodes[0].kill();
+    cluster.nodes[0].verify_derived_data("the upgraded node").await;
 }
 
 async fn restart(cluster: &mut Cluster) {
@@ -177,7 +221,7 @@ async fn findings_invent_no_fix_and_call_notes_by_their_kind() {
     Cargo.lock: 5 packages; 1 is malware; 2 upgrades fix 3 vulnerabilities
     SEVERITY  PACKAGE         HAS     FIXED IN   ADVISORIES
     malware   cargo hijacked  1.1.0   remove it  RUSTSEC-4
-    critical  cargo engine    1.1.0   2.0.0      CVE-2021-1
+    critical  cargo engine    1.1.0   2.0.0      RUSTSEC-1
     unrated   cargo web       0.7.19  >0.7.19    RUSTSEC-2 and 1 more
     2 crates are unmaintained; 1 crate is unsound; `--all` lists them.
     ");
@@ -185,9 +229,9 @@ async fn findings_invent_no_fix_and_call_notes_by_their_kind() {
     assert_snapshot!(all.split_once("\n\n").expect("two tables").1, @r"
     SEVERITY      PACKAGE         HAS     FIXED IN      ADVISORIES
     malware       cargo hijacked  1.1.0   remove it     RUSTSEC-4
-    critical      cargo engine    1.1.0   2.0.0         CVE-2021-1  RUSTSEC-1
-    unrated       cargo web       0.7.19  >0.7.19       RUSTSEC-2
-    unrated       cargo web       0.7.19  >0.7.19       RUSTSEC-3
+    critical      cargo engine    1.1.0   2.0.0         RUSTSEC-1  CVE-2021-1
+    unrated       cargo web       0.7.19  >0.7.19       RUSTSEC-2  CVE-2021-2
+    unrated       cargo web       0.7.19  >0.7.19       RUSTSEC-3  CVE-2021-2
     unmaintained  cargo old       1.1.0   no known fix  RUSTSEC-5
     unsound       cargo old       1.1.0   no known fix  RUSTSEC-6
     unmaintained  cargo older     1.1.0   no known fix  RUSTSEC-7
@@ -196,7 +240,11 @@ async fn findings_invent_no_fix_and_call_notes_by_their_kind() {
     // No version after the bound exists, so builds cannot avoid the flaw.
     cluster.admin().get(&mirrored_index_path("web")).await.expect_ok("web");
     publish_car(&cluster, "web", "0.7").await;
-    assert_eq!(as_json(&cluster, "audit car@1.0.0").await["upgrades"][0]["fixed_in"], ">0.7.19");
+    let upgrade = &as_json(&cluster, "audit car@1.0.0").await["upgrades"][0];
+    let problem = &as_json(&cluster, "policy problems").await["crates"][0]["problems"][0];
+    for row in [upgrade, &upgrade["findings"][0], problem] {
+        assert_eq!([&row["fixed_in"], &row["fix_bound"]], ["0.7.20", ">0.7.19"], "{row}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -219,7 +267,11 @@ async fn a_registry_of_crates_reads_only_their_part_of_osv() {
     // A week without news about crates does not mean that the copy is old.
     let time = OffsetDateTime::now_utc() - Duration::days(10);
     osv.date("crates.io", &time.format(&Rfc3339).unwrap());
-    let cluster = Setup::nodes(1).set("policy.osv", osv.url()).start().await;
+    let cluster = Setup::nodes(1)
+        .set("packages.formats", vec!["file"])
+        .set("policy.osv", osv.url())
+        .start()
+        .await;
     let admin = cluster.admin();
 
     let report = audit_file(&admin, "", &["pkg:cargo/never-used@1.0.0"]).await;
@@ -248,4 +300,5 @@ async fn an_empty_assignment_removes_an_optional_key() {
     };
     check().ok().await;
     check().arg("--set=policy.osv=missing").fails().await;
+    check().arg("--set=cluster.feature_level_max=").fails().await;
 }

@@ -119,7 +119,7 @@ fn team_row(package: &PackageOverview) -> Option<[String; 5]> {
         and_more(release, package.releases.affected.saturating_sub(1)),
         and_more(&worst.advisory, package.vulnerabilities.saturating_sub(1)),
         worst.component.clone(),
-        worst.fixed_in.as_deref().unwrap_or(without_fix).to_owned(),
+        worst.fix_bound.as_deref().or(worst.fixed_in.as_deref()).unwrap_or(without_fix).to_owned(),
     ])
 }
 

@@ -15,7 +15,7 @@ pub(super) fn print(list: FaultyCrateList) {
         let problems = krate.problems.into_iter();
         problems.map(move |problem| {
             let text = in_words(&problem);
-            [name.clone(), text, or_dash(problem.fixed_in)]
+            [name.clone(), text, or_dash(problem.fix_bound.or(problem.fixed_in))]
         })
     });
     table(["CRATE", "PROBLEM", "FIXED IN"], rows);
@@ -55,6 +55,7 @@ mod tests {
             license: license.map(str::to_owned),
             rule: Some("strict".to_owned()),
             fixed_in: None,
+            fix_bound: None,
         };
         assert_snapshot!(in_words(&problem("vulnerable", None)), @"foo ^0.3: A-1, A-2");
         assert_snapshot!(in_words(&problem("withdrawn", None)), @"foo ^0.3: yanked or removed");

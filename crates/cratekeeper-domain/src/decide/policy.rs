@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Context, Decision};
 use crate::command::PolicyCommand;
 use crate::event::PolicyEvent;
+use crate::feature_level::Feature;
 use crate::limits::ADVISORIES_MAX;
 use crate::mirror::{Advisory, Rule, validate_policy};
 use crate::name::Pattern;
@@ -34,11 +35,12 @@ pub(super) fn decide(command: &PolicyCommand, context: Context<'_>) -> Decision<
         }
         PolicyCommand::RecordAdvisories { changed, gone } => {
             context.only_cluster_can("record advisories")?;
-            return record_advisories(changed, gone, policy.advisories.recorded());
+            let changed = at_level(changed, view.feature_level);
+            return record_advisories(&changed, gone, policy.advisories.recorded());
         }
         PolicyCommand::Import { events } => {
             context.caller()?.may_administer()?;
-            import(events, policy)?
+            import(events, policy, view.feature_level)?
         }
     };
 
@@ -99,6 +101,14 @@ fn change_denials(set: &[Rule], removed: &[String], policy: &Policy) -> Decision
     Ok(events)
 }
 
+/// Leaves out the aliases until all nodes know them.
+fn at_level(advisories: &[Advisory], level: u32) -> Vec<Advisory> {
+    if level < Feature::ADVISORY_ALIASES.level {
+        return advisories.iter().map(Advisory::without_aliases).collect();
+    }
+    advisories.to_vec()
+}
+
 /// Leaves out what is already recorded. Another node may have been the leader a moment ago, and read the same files.
 fn record_advisories(
     changed: &[Advisory],
@@ -118,11 +128,14 @@ fn record_advisories(
 }
 
 /// Repeats the events of another registry, except for those that would change nothing here.
-fn import(events: &[PolicyEvent], policy: &Policy) -> Decision<PolicyEvent> {
+fn import(events: &[PolicyEvent], policy: &Policy, level: u32) -> Decision<PolicyEvent> {
     let mut imported = policy.clone();
     let mut repeated = Vec::new();
-    for event in events {
-        let is_known = match event {
+    for mut event in events.iter().cloned() {
+        if let PolicyEvent::AdvisoriesRead { changed, .. } = &mut event {
+            *changed = at_level(changed, level);
+        }
+        let is_known = match &event {
             PolicyEvent::RuleSet { rule } => imported.rule(&rule.name) == Some(rule),
             PolicyEvent::RuleRemoved { name } => imported.rule(name).is_none(),
             PolicyEvent::ContactSet { contact } => imported.contact == *contact,
@@ -136,8 +149,8 @@ fn import(events: &[PolicyEvent], policy: &Policy) -> Decision<PolicyEvent> {
             }
         };
         if !is_known {
-            imported.apply(event);
-            repeated.push(event.clone());
+            imported.apply(&event);
+            repeated.push(event);
         }
     }
 

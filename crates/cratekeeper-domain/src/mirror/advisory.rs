@@ -194,6 +194,12 @@ impl Advisory {
         let mut patched = self.patched.iter();
         patched.any(|requirement| requirement.starts_at(version))
     }
+
+    /// Returns the advisory as feature levels before 24 record it.
+    #[must_use]
+    pub fn without_aliases(&self) -> Advisory {
+        Advisory { aliases: Vec::new(), ..self.clone() }
+    }
 }
 
 impl Head {

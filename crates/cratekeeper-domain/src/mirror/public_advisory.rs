@@ -157,10 +157,14 @@ impl PublicAdvisory {
         (!self.is_malware() && self.kind != AdvisoryKind::Vulnerable).then(|| self.kind.as_str())
     }
 
-    /// Returns the ID that people know. Malware keeps its own.
+    /// Returns the ID that people know. Malware keeps its own. So does an advisory that only RustSec has, as in cargo-audit: several can share a CVE.
     pub fn cve_or_id(&self) -> &str {
-        let cve = self.ids().find(|id| !self.is_malware() && is_cve(id));
-        cve.unwrap_or(&self.id)
+        let keeps_id = self.is_malware() || self.is_only_in_rustsec();
+        self.ids().find(|id| !keeps_id && is_cve(id)).unwrap_or(&self.id)
+    }
+
+    fn is_only_in_rustsec(&self) -> bool {
+        self.ecosystem == Format::Crate.into() && self.changed_s == 0
     }
 
     /// Returns whether this is its ID or an alias. All CVEs that a notice such as `DSA-5764-1` fixes have that as an alias.

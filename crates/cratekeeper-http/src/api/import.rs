@@ -10,8 +10,8 @@ use cratekeeper_api::exception_command::exception_command;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{ExecuteError, Request};
 use cratekeeper_domain::{
-    Command, Event, PRIVATE_NAMES, PolicyCommand, PolicyEvent, Rejection, RejectionKind, StreamId,
-    UpstreamCommand, UpstreamCrateId,
+    Advisory, Command, Event, PRIVATE_NAMES, Policy, PolicyCommand, PolicyEvent, Rejection,
+    RejectionKind, StreamId, UpstreamCommand, UpstreamCrateId,
 };
 use cratekeeper_services::app::App;
 use cratekeeper_wire::backup::RecordFrames;
@@ -66,7 +66,7 @@ pub(crate) async fn import(
     catch_up(&app).await?;
     let policy = app.cluster.policy()?;
     policy.check_bundle(&history, after)?;
-    let commands = commands(&records, policy.imported_until(&history))?;
+    let commands = commands(&records, &policy, policy.imported_until(&history))?;
     execute(&app, &caller, commands).await?;
     if let Some(until) = until {
         let imported = PolicyEvent::BundleImported { history, after, until };
@@ -77,11 +77,12 @@ pub(crate) async fn import(
 }
 
 /// Returns a command for each stream. Leaves out events up to the sequence `imported`, because an earlier bundle has brought them.
-fn commands(records: &[u8], imported: u64) -> Result<Vec<Command>, ApiError> {
+fn commands(records: &[u8], policy: &Policy, imported: u64) -> Result<Vec<Command>, ApiError> {
     let incomplete = || ApiError::invalid("the body contains an invalid or incomplete record");
     let mut frames = RecordFrames::default();
     frames.push(records);
     let mut streams: BTreeMap<StreamId, Vec<Event>> = BTreeMap::new();
+    let mut earlier_advisories = BTreeMap::new();
     while let Some(record) = frames.next_record().map_err(|_| incomplete())? {
         let recorded = decode_record(&record).map_err(|error| {
             ApiError::invalid(format!("cannot import an event: {}", with_causes(&error)))
@@ -89,11 +90,17 @@ fn commands(records: &[u8], imported: u64) -> Result<Vec<Command>, ApiError> {
         if imported < recorded.sequence {
             let events = streams.entry(recorded.stream).or_default();
             events.push(recorded.event);
+        } else if let Event::Policy(PolicyEvent::AdvisoriesRead { changed, .. }) = recorded.event {
+            earlier_advisories.extend(changed.into_iter().map(|it| (it.id.clone(), it)));
         }
     }
     if !frames.is_empty() {
         return Err(incomplete());
     }
+    if let Some(event) = missing_aliases(earlier_advisories.into_values(), policy) {
+        streams.entry(StreamId::Policy).or_default().insert(0, Event::Policy(event));
+    }
+
     let commands = streams.into_iter().map(|(stream, events)| {
         let name = stream.to_string();
         Command::import(stream, events).ok_or_else(|| {
@@ -101,6 +108,19 @@ fn commands(records: &[u8], imported: u64) -> Result<Vec<Command>, ApiError> {
         })
     });
     commands.collect()
+}
+
+/// Returns an event with the advisories that were imported without their aliases, because the feature level did not allow those yet.
+fn missing_aliases(
+    earlier: impl Iterator<Item = Advisory>,
+    policy: &Policy,
+) -> Option<PolicyEvent> {
+    let recorded = policy.advisories.recorded();
+    let changed = Vec::from_iter(earlier.filter(|advisory| {
+        !advisory.aliases.is_empty()
+            && recorded.get(&advisory.id) == Some(&advisory.without_aliases())
+    }));
+    (!changed.is_empty()).then_some(PolicyEvent::AdvisoriesRead { changed, gone: Vec::new() })
 }
 
 /// Executes several commands at a time. If an administrator must first decide about some crates, it fails after it has imported all others.

@@ -6,7 +6,9 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, FaultyCrateList};
-use cratekeeper_domain::{CRATES_IO, CrateName, Fault, Format, Problem, Timestamp, Visibility};
+use cratekeeper_domain::{
+    AdvisoryVersion, CRATES_IO, CrateName, Fault, Format, Problem, Timestamp, Visibility,
+};
 use cratekeeper_mirror::Coverage;
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::sboms::Verdicts;
@@ -94,6 +96,8 @@ fn problem_to_api(problem: &Problem) -> api::Problem {
         Fault::Refused { rule: by } => rule = Some(by.clone()),
     }
     let dependency = problem.dependency.as_ref();
+    let fix_bound = problem.fixed_in.clone().filter(|it| it.starts_with('>'));
+    let next = fix_bound.as_ref().and_then(|it| AdvisoryVersion::parse_fix(Format::Crate, it));
     api::Problem {
         kind: problem.fault.kind().to_owned(),
         dependency: dependency.map(|needed| api::FaultyDependency {
@@ -104,6 +108,7 @@ fn problem_to_api(problem: &Problem) -> api::Problem {
         advisories,
         license,
         rule,
-        fixed_in: problem.fixed_in.clone(),
+        fixed_in: next.map(|it| it.fix_version()).or_else(|| problem.fixed_in.clone()),
+        fix_bound,
     }
 }

@@ -218,14 +218,15 @@ pub(crate) fn snippet(assignment: &str) -> anyhow::Result<String> {
     Ok(format!("{key} = {quoted}\n"))
 }
 
-/// Returns the key of `section.key=` if it is optional. For lists, and for texts with a default, an empty value has a meaning.
+/// Returns the key of `section.key=` if it is an optional text. For lists, and for texts with a default, an empty value has a meaning.
+/// An empty number stays an error, so that an unset variable in a script cannot lift a limit such as `cluster.feature_level_max`.
 pub(crate) fn removed_key(assignment: &str) -> Option<&str> {
     let (key, value) =
         assignment.split_once('=').map(|(key, value)| (key.trim(), unquoted(value)))?;
     let general = documented(key);
     let (section, name) = general.rsplit_once('.')?;
-    (value.is_empty() && defaults()[section].get(name)?.is_null() && !accepts(key, "[\"x\"]"))
-        .then_some(key)
+    let is_text = accepts(key, "\"x\"") && !accepts(key, "[\"x\"]");
+    (value.is_empty() && is_text && defaults()[section].get(name)?.is_null()).then_some(key)
 }
 
 /// Returns whether values of this kind fit the key.

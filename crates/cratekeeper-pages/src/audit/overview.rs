@@ -121,7 +121,7 @@ impl ProblemRow {
             @for it in &package.worst {
                 p {
                     (severity_badge(it.label())) " " (if_other(&it.release)) (foreign(&it.advisory))
-                    span.muted { " in " (foreign(&it.component)) "." @if let Some(fix) = &it.fixed_in { " Fixed in " (foreign(fix)) "." } }
+                    span.muted { " in " (foreign(&it.component)) "." @if let Some(fix) = it.fix_bound.as_ref().or(it.fixed_in.as_ref()) { " Fixed in " (foreign(fix)) "." } }
                 }
             }
             @for problem in self.problems.iter().take(NAMED_MAX) { p { (in_words(problem)) } }

@@ -129,7 +129,8 @@ impl Finding {
             informational: advisory.informational().map(str::to_owned),
             summary: advisory.summary.clone(),
             url: advisory.url(),
-            fixed_in: self.fix.as_ref().map(ToString::to_string),
+            fixed_in: self.fix.as_ref().map(AdvisoryVersion::fix_version),
+            fix_bound: self.fix.as_ref().and_then(AdvisoryVersion::fix_bound),
             folded: folded.map(str::to_owned),
             dismissal: None,
         }

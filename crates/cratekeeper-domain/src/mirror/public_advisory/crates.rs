@@ -47,11 +47,10 @@ impl CrateAdvisories {
         self.osv.revision()
     }
 
-    /// Returns whether the advisories have only RustSec's own IDs, as releases before 0.7.0 have recorded them.
+    /// Returns whether nearly all advisories were recorded without aliases. Most of RustSec's have some, and a bundle can bring just a few new ones.
     pub fn lacks_aliases(&self) -> bool {
-        self.osv_revision() == 0
-            && !self.rustsec.is_empty()
-            && self.rustsec.values().all(|it| it.aliases.is_empty())
+        let with_aliases = self.rustsec.values().filter(|it| !it.aliases.is_empty()).count();
+        self.osv_revision() == 0 && with_aliases * 4 < self.rustsec.len()
     }
 
     /// Returns what the history has, by ID.

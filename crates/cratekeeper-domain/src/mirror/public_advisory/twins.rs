@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::{PublicAdvisory, cve_in, is_cve};
-use crate::format::Format;
 use crate::mirror::advisory::AdvisoryKind;
 
 /// The report of the first of these databases names a joined advisory, because exceptions and the history already have its ID.
@@ -22,11 +21,7 @@ pub(super) fn join(advisories: Vec<PublicAdvisory>) -> Vec<PublicAdvisory> {
 /// Also joins those, so that an audit has one finding for each CVE.
 pub(super) fn join_all(advisories: Vec<PublicAdvisory>) -> Vec<PublicAdvisory> {
     // RustSec gives one alias to different flaws, and the dismissal of one must not cover the others.
-    join_if(advisories, |first, twin| !(is_only_in_rustsec(first) && is_only_in_rustsec(twin)))
-}
-
-fn is_only_in_rustsec(report: &PublicAdvisory) -> bool {
-    report.ecosystem == Format::Crate.into() && report.changed_s == 0
+    join_if(advisories, |first, twin| !(first.is_only_in_rustsec() && twin.is_only_in_rustsec()))
 }
 
 /// Joins reports that share an ID. The versions of all count, and the highest rating.

@@ -11,7 +11,7 @@ use crate::krate::Version;
 #[derive(Debug, Clone)]
 pub struct AdvisoryVersion {
     order: VersionOrder,
-    /// Empty if `order` contains the spelling.
+    /// Empty if `order` contains the spelling, except in a fix such as `>0.7.19`.
     text: Box<str>,
 }
 
@@ -53,6 +53,16 @@ impl AdvisoryVersion {
         let semver::Version { major, minor, patch, .. } = last.parse().ok()?;
         let bound = Version::lowest_of(major, minor, patch.checked_add(1)?);
         Some(AdvisoryVersion::of_crate(&bound).to_fix(format.into()))
+    }
+
+    /// Returns a fix as a version, which scripts can compare: `0.7.20` for `>0.7.19`.
+    pub fn fix_version(&self) -> String {
+        self.order.spelling().unwrap_or(&self.text).to_string()
+    }
+
+    /// Returns a fix as it is displayed, if that is not a version.
+    pub fn fix_bound(&self) -> Option<String> {
+        self.text.starts_with('>').then(|| self.text.to_string())
     }
 
     /// Returns whether this is a bound such as `1.2.0-0`, which precedes all prereleases.

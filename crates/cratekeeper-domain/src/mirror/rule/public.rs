@@ -80,8 +80,13 @@ impl Rule {
         })
     }
 
-    /// Returns what all nodes must support for a rule that is only about public packages.
+    /// Returns what all nodes must support for a rule with a condition of public packages.
     pub(crate) fn public_feature(&self) -> Option<Feature> {
+        let names_crates = self.conditions.iter().any(|it| matches!(it, Condition::Crate(_)));
+        if names_crates && self.severity().is_some() {
+            return Some(Feature::CRATE_SEVERITY);
+        }
+
         let named = self.named_format().map(Feature::public);
         self.is_only_for_public_packages().then(|| named.unwrap_or(Feature::PUBLIC_PACKAGES))
     }

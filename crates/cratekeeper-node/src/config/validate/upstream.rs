@@ -94,7 +94,7 @@ pub(super) fn advisories(
 }
 
 /// The same for advisories about public packages, for each format that has an upstream. Without any, the source is for `npm audit`,
-/// unless the registry has only crates.
+/// unless the registry has only crates and plain files, such as those of rustup.
 pub(super) fn osv(config: &ConfigFile, public_url: &str) -> anyhow::Result<Vec<OsvSource>> {
     let Some(text) = &config.policy.osv else {
         return Ok(Vec::new());
@@ -104,8 +104,8 @@ pub(super) fn osv(config: &ConfigFile, public_url: &str) -> anyhow::Result<Vec<O
     let mut formats = Vec::from_iter(Format::of_file_packages());
     formats.retain(|it| it.facts().is_in_osv && mirrored.contains(it));
     if formats.is_empty() {
-        let has_only_crates =
-            config.packages.formats.is_empty() && mirrored.iter().all(|it| *it == Format::Crate);
+        let has_only_crates = config.packages.formats.iter().all(|it| it == Format::File.as_str())
+            && mirrored.iter().all(|it| matches!(it, Format::Crate | Format::File));
         formats.push(if has_only_crates { Format::Crate } else { Format::Npm });
     }
     let ca_file = config.policy.ca_file.as_ref().map(AsRef::as_ref);

@@ -9,7 +9,7 @@ use cratekeeper_api::audit_overview::{
     AuditOverview, OverviewFinding, OverviewGap, PackageOverview, ReleaseCounts,
 };
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Format, Owner, PackageId, Severity, Timestamp};
+use cratekeeper_domain::{AdvisoryVersion, Format, Owner, PackageId, Severity, Timestamp};
 use cratekeeper_formats::sbom::Component;
 
 use super::Verdicts;
@@ -294,7 +294,8 @@ impl Occurrence<'_> {
             severity: severity.to_owned(),
             unrated: self.finding.advisory.severity.is_none() && !self.finding.is_malware(),
             component: format!("{} {name} {version}", self.component.kind),
-            fixed_in: self.finding.fix.as_ref().map(ToString::to_string),
+            fixed_in: self.finding.fix.as_ref().map(AdvisoryVersion::fix_version),
+            fix_bound: self.finding.fix.as_ref().and_then(AdvisoryVersion::fix_bound),
             release: self.release.to_owned(),
         }
     }

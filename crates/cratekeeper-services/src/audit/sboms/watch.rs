@@ -8,8 +8,8 @@ use std::time::Duration;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::{REPORTED_ADVISORIES_MAX, REPORTED_PACKAGES_MAX};
 use cratekeeper_domain::{
-    Actor, AffectedPackage, AuditCommand, Ecosystem, Feature, FindingsReport, ReportSubject,
-    ReportedFindings, Severity,
+    Actor, AdvisoryVersion, AffectedPackage, AuditCommand, Ecosystem, Feature, FindingsReport,
+    ReportSubject, ReportedFindings, Severity,
 };
 use cratekeeper_formats::sbom::Component;
 use tokio::time::{Instant, timeout};
@@ -285,7 +285,7 @@ impl<'a> NewFinding<'a> {
             advisory: self.advisory().to_owned(),
             severity: severity.to_owned(),
             component: format!("{} {}", component.kind, component.advisory_name()),
-            fixed_in: self.finding.fix.as_ref().map(ToString::to_string),
+            fixed_in: self.finding.fix.as_ref().map(AdvisoryVersion::fix_version),
         }
     }
 }
