@@ -51,6 +51,8 @@ type Requirement = (Format, Option<String>, String, String);
 pub struct Examiner<'a> {
     app: &'a App,
     policy: Arc<Policy>,
+    /// Each is read before the advisories of its format, so those that arrive in between never make a release look clean.
+    gaps: HashMap<Format, Option<Gap>>,
     now_ms: u64,
     /// End of the next rule.
     until_ms: Option<u64>,
@@ -70,9 +72,13 @@ impl Default for KnownChoices {
 
 impl<'a> Examiner<'a> {
     pub fn new(app: &'a App) -> Result<Examiner<'a>, ReadError> {
-        let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
+        let now_ms = app.cluster.time_ms();
+        let gap = Gap::of_advisories(&app.mirrors.osv, Format::Crate.into(), None, now_ms);
+        let policy = app.cluster.policy()?;
+
         Ok(Examiner {
             app,
+            gaps: HashMap::from([(Format::Crate, gap)]),
             until_ms: policy.next_end_ms(now_ms),
             policy,
             now_ms,
@@ -210,8 +216,9 @@ impl<'a> Examiner<'a> {
         })
     }
 
-    fn gap_of(&self, format: Format) -> Option<Gap> {
-        Gap::of_advisories(&self.app.mirrors.osv, format.into(), None, self.now_ms)
+    fn gap_of(&mut self, format: Format) -> Option<Gap> {
+        let read = || Gap::of_advisories(&self.app.mirrors.osv, format.into(), None, self.now_ms);
+        self.gaps.entry(format).or_insert_with(read).clone()
     }
 
     fn concern(&self, (format, _, name, version): &Requirement, problem: Problem) -> Arc<Concern> {
