@@ -120,7 +120,6 @@ async fn only_owners_see_the_log(company: &Company, owner: &str) {
         assert_eq!(page.contains("error: &lt;b&gt;[redacted]&lt;/b&gt;"), sees, "{page}");
         let overview = visitor.with_token(token).get("/crates/broken").await.text();
         assert_eq!(overview.contains(path), sees, "{overview}");
-        assert_eq!(overview.contains("See why it is missing"), sees, "{overview}");
     }
 }
 

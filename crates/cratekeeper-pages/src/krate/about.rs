@@ -237,6 +237,7 @@ mod tests {
         let newest = render("1.2.0", Mark::Usable, true);
         assert!(newest.contains("cargo add --registry acme-crates anvils<"));
         assert!(newest.contains("<code>cratekeeper docs publish anvils@1.2.0</code>"));
+        assert!(newest.contains(r#"/crates/anvils/1.2.0/docs">See why it is missing"#));
         let older = render("1.0.0+linux", Mark::Usable, true);
         assert!(older.contains("cargo add --registry acme-crates anvils@=1.0.0<"));
     }
