@@ -37,7 +37,7 @@ pub(super) struct Entry {
     pub(super) target: usize,
     pub(super) component: String,
     pub(super) is_dependency: bool,
-    /// True if `cargo install --locked` builds the component.
+    /// True if a program's packaged lock file has the component.
     pub(super) is_program: bool,
 }
 
