@@ -90,12 +90,8 @@ pub(super) async fn run(
     };
 
     let registry = arguments.registry.take().or_else(|| arguments.take_cargo_option("--registry"));
-    let destination = Destination::find(api, registry.as_deref()).await?;
-    if let Some(index) = arguments.take_cargo_option("--index")
-        && !destination.has_index(&index)
-    {
-        bail!("cannot publish: `--index` is {index}, but this command calls {}", api.url());
-    }
+    let index = arguments.take_cargo_option("--index");
+    let destination = Destination::find(api, registry.as_deref(), index).await?;
 
     let workspace = Workspace::read(&arguments, destination)?;
     let members = workspace.members(&arguments)?;

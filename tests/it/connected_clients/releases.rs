@@ -55,6 +55,7 @@ async fn a_crate_goes_only_to_the_registry_that_was_named() {
         &["`--index` is"],
     )
     .await;
+    user.ok(&format!("{by_default} --dry-run --no-verify -- --index {}", Company::INDEX)).await;
 
     write_member(&user, "lost", "publish = ['acme']", "");
     let unclear = user.refused(PUBLISH, &[]).await;
@@ -168,5 +169,7 @@ async fn a_release_keeps_the_aliases_credentials_and_cache_of_cargo() {
     user.ok("cd app; cargo fetch; rm ~/.cargo/*.toml
         mirror=$(ls ~/.cargo/registry/cache/*/hex-* | xargs dirname | xargs basename)
         for part in ~/.cargo/registry/index ~/.cargo/registry/cache; do mv $part/$mirror $part/index.crates.io-1949cf8c6b5b557f; done
-        $PROGRAM publish --allow-dirty --no-verify -- --offline").await;
+        $PROGRAM publish --allow-dirty --no-verify --dry-run -- --offline
+        echo net.offline = true > ~/.cargo/config.toml
+        $PROGRAM publish --allow-dirty --no-verify").await;
 }

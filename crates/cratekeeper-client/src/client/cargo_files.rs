@@ -104,6 +104,12 @@ impl CargoFiles {
         passed.map(String::as_str).or_else(|| stored.find_map(Json::as_str))
     }
 
+    pub(crate) fn is_offline(&self) -> bool {
+        let passed = self.variables.get("CARGO_NET_OFFLINE").map(|it| it == "true");
+        let stored = self.configs.iter().find_map(|(_, it)| it["net"]["offline"].as_bool());
+        passed.or(stored).unwrap_or(false)
+    }
+
     pub(crate) fn index_of(&self, registry: &str) -> Option<&str> {
         self.text(&[REGISTRIES, registry, "index"])
     }

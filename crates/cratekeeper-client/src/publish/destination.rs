@@ -9,17 +9,23 @@ use crate::cargo_connection::CargoAccess;
 use crate::client::{Api, CargoFiles, REGISTRIES, Retry, is_same_url, server_url};
 
 pub(super) struct Destination {
-    files: CargoFiles,
+    pub(super) files: CargoFiles,
     /// The address that the caller has named, and the public one. They differ behind a port forward.
     urls: Vec<String>,
     /// The value of `--registry`.
     flag: Option<String>,
+    /// The value of cargo's option `--index`.
+    index: Option<String>,
     pub(super) access: CargoAccess,
 }
 
 impl Destination {
-    /// Fails if `--registry` names another registry. A project can define that name, so the caller's token must not follow it.
-    pub(super) async fn find(api: &Api, flag: Option<&str>) -> anyhow::Result<Destination> {
+    /// Fails if `--registry` or `--index` names another registry. A project can define that name, so the caller's token must not follow it.
+    pub(super) async fn find(
+        api: &Api,
+        flag: Option<&str>,
+        index: Option<String>,
+    ) -> anyhow::Result<Destination> {
         let call = api.at_root(Method::GET, &["index", "config.json"]).retry(Retry::OUTAGES);
         let config: IndexConfig = call.json().await?;
         let (files, urls) = (CargoFiles::here(), vec![api.url().to_owned(), config.api]);
@@ -31,9 +37,12 @@ impl Destination {
 
         let mut access = CargoAccess::fetch(api, url).await?;
         access.keep_credentials(&files);
-        let destination = Destination { files, urls, flag: flag.map(str::to_owned), access };
-        match flag {
-            Some(name) if !destination.has_name(name) => {
+        let destination = Destination { files, urls, flag: flag.map(str::to_owned), index, access };
+        match (flag, &destination.index) {
+            (_, Some(other)) if !destination.has_index(other) => {
+                bail!("cannot publish: `--index` is {other}, but this command calls {}", api.url())
+            }
+            (Some(name), _) if !destination.has_name(name) => {
                 bail!("cannot publish: {}", destination.explain(name))
             }
             _ => Ok(destination),
@@ -48,8 +57,10 @@ impl Destination {
             return allows(name).then_some(()).ok_or_else(forbidden);
         }
 
-        let default =
-            self.files.text(&["registry", "default"]).filter(|it| *it != CRATES_IO && allows(it));
+        let default = self
+            .files
+            .text(&["registry", "default"])
+            .filter(|it| self.index.is_none() && *it != CRATES_IO && allows(it));
         match (default, allowed) {
             (Some(name), _) if !self.has_name(name) => bail!(
                 "cargo's default registry {}. To publish here, add `--registry {}`",
@@ -83,11 +94,12 @@ impl Destination {
     /// Returns the index for which cargo packages. If cargo knows several of ours, `--registry` decides, and then the workspace's dependencies.
     pub(super) fn choose_index<'a>(&self, mut used: impl Iterator<Item = &'a str>) -> String {
         let of_dependency = used.find(|index| self.flag.is_none() && self.has_index(index));
-        let known = of_dependency.or_else(|| self.files.index_of(&self.name()));
+        let known =
+            self.index.as_deref().or(of_dependency).or_else(|| self.files.index_of(&self.name()));
         known.map_or_else(|| format!("sparse+{}/index/", self.urls[0]), str::to_owned)
     }
 
-    pub(super) fn has_index(&self, index: &str) -> bool {
+    fn has_index(&self, index: &str) -> bool {
         self.access.is_own_index(index) || find_url(&self.urls, index).is_some()
     }
 

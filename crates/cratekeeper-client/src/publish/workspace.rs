@@ -214,7 +214,8 @@ impl Workspace {
         let mut command = cargo();
         command.args(["package", "--index", &self.index]);
         // cargo has cached the dependencies under the sources that it already knows.
-        if !is_offline(arguments) {
+        let has_flag = arguments.for_cargo.iter().any(|it| it == "--offline" || it == "--frozen");
+        if !has_flag && !self.destination.files.is_offline() {
             self.destination.access.authorize(&mut command);
         }
         for member in members {
@@ -280,11 +281,6 @@ impl Workspace {
 /// cargo sets the variable for programs that it runs, such as tests.
 fn cargo() -> Command {
     Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
-}
-
-fn is_offline(arguments: &PublishArguments) -> bool {
-    arguments.for_cargo.iter().any(|it| it == "--offline" || it == "--frozen")
-        || std::env::var_os("CARGO_NET_OFFLINE").is_some_and(|it| it == "true")
 }
 
 fn add_manifest_path(command: &mut Command, arguments: &PublishArguments) {
