@@ -173,11 +173,21 @@ impl Osv {
                     .filter(|it| it.is_required() || (it.turn.is_none() && it.revision() > 0))
             };
             let read_ms = all().map(|it| it.known.borrow().status.read_ms).min();
-            let newest_s = all().map(|it| it.list().map_or(0, |list| list.newest_s())).min();
+            let newest_s = all().map(time_for_alerts_s).min();
             let read = Duration::from_millis(read_ms.unwrap_or(0));
             metrics::gauge!("cratekeeper_osv_read_timestamp_seconds").set(read.as_secs_f64());
             metrics::gauge!("cratekeeper_osv_newest_timestamp_seconds")
                 .set(newest_s.unwrap_or(0) as f64);
         }
     }
+}
+
+/// Returns the time of the newest report. A week without one about crates is normal, so alerts allow them as long as audits do.
+fn time_for_alerts_s(kept: &EcosystemList) -> u64 {
+    let newest_s = kept.list().map_or(0, |list| list.newest_s());
+    if kept.ecosystem != Format::Crate.into() {
+        return newest_s;
+    }
+    let read_ms = kept.known.borrow().status.read_ms;
+    coverage::renewed_ms(kept.ecosystem, newest_s).min(read_ms) / 1000
 }

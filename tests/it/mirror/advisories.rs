@@ -278,6 +278,12 @@ async fn a_registry_of_crates_reads_only_their_part_of_osv() {
     assert_eq!((&report["verdict"], &report["gaps"]), (&json!("malware"), &json!([])));
     assert!(!osv.has_seen("/npm/"), "{:?}", osv.requests());
 
+    let week_ago = (OffsetDateTime::now_utc() - Duration::days(7)).unix_timestamp() as f64;
+    wait_until("the metric causes no alert", async || {
+        cluster.nodes[0].metric("cratekeeper_osv_newest_timestamp_seconds").await > Some(week_ago)
+    })
+    .await;
+
     // This returns the first answer that is not pending.
     assert_eq!(audit_file(&admin, "", &["pkg:npm/worm@1.0.0"]).await["verdict"], "malware");
 }

@@ -147,7 +147,7 @@ impl Osv {
 }
 
 /// Returns the latest time at which the copy of one ecosystem can have been renewed, from its newest report.
-fn renewed_ms(ecosystem: Ecosystem, newest_s: u64) -> u64 {
+pub(super) fn renewed_ms(ecosystem: Ecosystem, newest_s: u64) -> u64 {
     let quiet_ms = if changes_daily(ecosystem) { 0 } else { QUIET_MS_MAX - AGE_MS_MAX };
     newest_s.saturating_mul(1000).saturating_add(quiet_ms)
 }

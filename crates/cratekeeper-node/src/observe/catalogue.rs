@@ -658,7 +658,7 @@ const MIRRORS: &[Metric] = &[
     gauge(
         "cratekeeper_osv_newest_timestamp_seconds",
         &[],
-        "Time at which the newest OSV advisory on this node was changed, in seconds since 1970.",
+        "Time at which the newest OSV advisory on this node was changed, in seconds since 1970. Reports about crates are rare, and count as up to 23 days newer.",
     )
     .only(OSV),
 ];
