@@ -209,7 +209,7 @@ impl PackageHead {
                 }
                 @if !self.owners.is_empty() { " " span { "Owned by " (first_owners(&self.owners, OWNERS_NAMED_MAX)) } }
                 @if lacks_docs && self.id.format() == Format::Crate && self.is_available() {
-                    " " span { a href={ (self.address(PackageTab::Overview, Some(&shown.version))) "/docs" } { "No documentation" } }
+                    " " a.muted href={ (self.address(PackageTab::Overview, Some(&shown.version))) "/docs" } { "No documentation" }
                 }
                 @if let Some(verdict) = self.verdict {
                     " " a href=(self.address_of(PackageTab::Vulnerabilities)) { (verdict_badge(&self.id, &shown.version, verdict)) }
