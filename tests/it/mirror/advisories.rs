@@ -44,8 +44,8 @@ fn write_advisories(cluster: &mut Cluster) {
         let (folder, id) = (source.join("crates").join(krate), format!("RUSTSEC-{number}"));
         let head = format!("[advisory]\nid = '{id}'\npackage = '{krate}'\n{fields}");
         let text = format!("```toml\n{head}\n[versions]\n{versions}\n```\n");
-        fs::create_dir_all(&folder).unwrap();
-        fs::write(folder.join(format!("{id}.md")), text).unwrap();
+        fs::create_dir_all(&folder).expect("the folder is writable");
+        fs::write(folder.join(format!("{id}.md")), text).expect("the folder is writable");
     }
     cluster.nodes[0].set("policy.advisories", source.display().to_string());
 }
