@@ -147,7 +147,8 @@ async fn the_worker_documents_what_ci_has_not() {
     assert_eq!(log.matches("cannot document broken@1.0.0").count(), 1, "{log}");
     assert!(log.contains("it is broken"), "{log}");
     let log = worker.log("second");
-    assert!(!log.contains("broken") && !log.contains("curious"), "{log}");
+    assert!(!log.contains("broken") && !log.contains("building curious"), "{log}");
+    assert!(log.contains("the documentation of this version was removed"), "{log}");
 }
 
 /// The IDs of the processes that this one has started. Its first thread adopts all of them.

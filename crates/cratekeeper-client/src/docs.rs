@@ -4,8 +4,6 @@ mod build;
 mod cargo;
 mod package;
 mod publish;
-#[cfg(target_os = "linux")]
-mod removal;
 mod source;
 mod toolchain;
 #[cfg(target_os = "linux")]
@@ -127,8 +125,12 @@ async fn registry_url(api: &Api) -> anyhow::Result<String> {
 }
 
 /// Fails if the registry would reject the documentation of this version, before it is built. The registry looks at the archive last.
-async fn must_accept(published: &CrateVersion, api: &Api) -> anyhow::Result<()> {
-    match upload(published, Bytes::new(), api).send().await {
+async fn must_accept(
+    published: &CrateVersion,
+    keep_existing: bool,
+    api: &Api,
+) -> anyhow::Result<()> {
+    match upload(published, Bytes::new(), api).query("keep_existing", keep_existing).send().await {
         Err(error) if is_rejected(&error, &[StatusCode::BAD_REQUEST]) => Ok(()),
         answered => answered.map(drop).with_context(|| format!("cannot document {published}")),
     }

@@ -8,6 +8,7 @@ mod isolation;
 mod obstacle;
 mod own_host;
 mod reader;
+mod removal;
 mod sent_file;
 mod upload;
 mod view;

@@ -36,6 +36,13 @@ async fn documentation_is_also_kept_below_feature_level_24() {
     ] {
         upload(&admin, "1.0.0", query, page).await.expect_status(status);
     }
+
+    // A removal concerns only its version, however that is spelled, and only the worker.
+    admin.publish(&Package::new("kit", "1.1.0")).await.expect_ok("another version");
+    admin.delete("/api/v1/crates/kit/1.0.0/docs").await.expect_ok("a removal");
+    upload(&admin, "1.1.0", AS_WORKER, "e").await.expect_status(200);
+    upload(&admin, "1.0.0+linux", AS_WORKER, "e").await.expect_status(409);
+    upload(&admin, "1.0.0", "", "e").await.expect_status(200);
 }
 
 async fn upload(client: &Client, version: &str, query: &str, page: &str) -> Answer {

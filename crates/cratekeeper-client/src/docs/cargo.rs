@@ -7,7 +7,6 @@ use anyhow::{Context, bail};
 use tokio::process::Command;
 
 use crate::cargo_connection::CargoAccess;
-use crate::client::Api;
 use crate::passwords::OTHER_TOKENS;
 
 /// How to run cargo.
@@ -18,9 +17,9 @@ pub(super) struct Cargo {
 }
 
 impl Cargo {
-    /// Lets cargo read the registry with this public URL, and its mirrors.
-    pub(super) async fn connect(api: &Api, registry: &str) -> anyhow::Result<Cargo> {
-        Ok(Cargo { access: Some(CargoAccess::fetch(api, registry).await?) })
+    /// Lets cargo read the registry and its mirrors.
+    pub(super) fn new(access: CargoAccess) -> Cargo {
+        Cargo { access: Some(access) }
     }
 
     /// Returns the output of `cargo metadata`. Without `--no-deps`, this also downloads the dependencies.

@@ -9,6 +9,7 @@ use serde_json::json;
 use super::cargo::Cargo;
 use super::package::Package;
 use super::{CrateVersion, build, must_accept, registry_url, source, upload, workspace};
+use crate::cargo_connection::CargoAccess;
 use crate::client::Api;
 use crate::print::{self, line, note};
 use crate::{Global, Output};
@@ -16,11 +17,12 @@ use crate::{Global, Output};
 pub(super) async fn run(named: Option<CrateVersion>, global: &Global) -> anyhow::Result<()> {
     let api = &global.api()?;
     let registry = registry_url(api).await?;
+    let access = CargoAccess::fetch(api, &registry).await?;
     let versions = match named {
         Some(named) => vec![named],
-        None => workspace::find_published(api, &registry).await?,
+        None => workspace::find_published(api, &registry, &access).await?,
     };
-    let cargo = Cargo::connect(api, &registry).await?;
+    let cargo = Cargo::new(access);
     // In the project's target directory, cargo could reuse what the build script of the working folder has generated.
     let compiled = tempfile::tempdir().context("cannot create a temporary folder")?;
 
@@ -60,7 +62,7 @@ async fn document(
     cargo: &Cargo,
     compiled: &Path,
 ) -> anyhow::Result<String> {
-    must_accept(published, api).await?;
+    must_accept(published, false, api).await?;
 
     let folder = tempfile::tempdir().context("cannot create a temporary folder")?;
     let manifest = source::download(published, api, folder.path()).await?;

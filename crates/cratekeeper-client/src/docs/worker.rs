@@ -19,6 +19,7 @@ use self::schedule::{POLL_INTERVAL, Schedule, needs_docs};
 use super::cargo::Cargo;
 use super::{CrateVersion, must_accept, registry_url, toolchain, upload};
 use crate::Global;
+use crate::cargo_connection::CargoAccess;
 use crate::client::{Api, is_rejected, is_temporary};
 use crate::print::{line, note};
 use crate::signals::StopSignals;
@@ -42,8 +43,6 @@ struct Worker<'a> {
     attempts: Attempts,
     /// True after an error that may pass. Only the first one is printed.
     is_waiting: bool,
-    /// True after a version that cannot have documentation here. Only the first one is printed.
-    has_skipped: bool,
 }
 
 /// Runs until the process is asked to stop.
@@ -79,7 +78,6 @@ async fn follow(api: &Api, global: &Global, is_confined: bool) -> anyhow::Result
         builder: Builder { place, is_confined },
         attempts,
         is_waiting: false,
-        has_skipped: false,
     };
     loop {
         match worker.document_next(&mut schedule).await {
@@ -127,7 +125,7 @@ impl Worker<'_> {
         if self.attempts.has_failed(published) || !self.is_wanted(published).await? {
             return Ok(None);
         }
-        if let Err(error) = must_accept(published, self.api).await {
+        if let Err(error) = must_accept(published, true, self.api).await {
             return self.handle_refusal(published, error).await;
         }
         if let Err(error) = self.attempts.must_be_harmless(published) {
@@ -135,7 +133,7 @@ impl Worker<'_> {
         }
 
         // The registry can get a mirror while the worker runs.
-        let cargo = Cargo::connect(self.api, &self.registry).await?;
+        let cargo = Cargo::new(CargoAccess::fetch(self.api, &self.registry).await?);
         self.builder.prepare()?;
         let current = self.attempts.begin(published)?;
         line(format!("building {published}"));
@@ -159,21 +157,18 @@ impl Worker<'_> {
     }
 
     async fn is_wanted(&self, published: &CrateVersion) -> anyhow::Result<bool> {
-        Ok(published.look_up_for_worker(self.api).await?.is_some_and(|it| needs_docs(&it.listed)))
+        Ok(published.look_up(self.api).await?.is_some_and(|it| needs_docs(&it.listed)))
     }
 
     /// Returns the registry's error unless it concerns only this crate. Otherwise, returns when to try again.
     async fn handle_refusal(
-        &mut self,
+        &self,
         published: &CrateVersion,
         error: anyhow::Error,
     ) -> anyhow::Result<Option<u64>> {
         let reason = format!("{error:#}");
         if is_rejected(&error, &[StatusCode::NOT_FOUND, StatusCode::CONFLICT]) {
-            if !self.has_skipped {
-                note(format!("some crates cannot have documentation here: {reason}"));
-            }
-            self.has_skipped = true;
+            note(reason);
             return Ok(None);
         }
 

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
+use cratekeeper_formats::client_settings::CRATES_IO;
 
 use super::CrateVersion;
 use super::cargo::Cargo;
@@ -12,7 +13,11 @@ use crate::client::{Api, CargoFiles};
 use crate::print::note;
 
 /// Returns the package of this folder. At the root of a workspace, all other members follow.
-pub(super) async fn find_published(api: &Api, registry: &str) -> anyhow::Result<Vec<CrateVersion>> {
+pub(super) async fn find_published(
+    api: &Api,
+    registry: &str,
+    access: &CargoAccess,
+) -> anyhow::Result<Vec<CrateVersion>> {
     let manifest = find_manifest()?;
     let metadata = parse(&Cargo::default().metadata(&manifest, &["--no-deps".to_owned()]).await?)?;
     let is_root = manifest.parent() == Some(&metadata.workspace_root);
@@ -20,7 +25,7 @@ pub(super) async fn find_published(api: &Api, registry: &str) -> anyhow::Result<
     members.retain(|member| is_root || member.manifest_path == manifest);
     members.sort_by_key(|member| (member.manifest_path != manifest, member.name.clone()));
 
-    let access = CargoAccess::fetch(api, registry).await?;
+    let files = CargoFiles::here();
     // A single package is the user's choice. Its cargo may know this registry by an earlier address.
     let is_single = members.len() == 1;
     let mut versions = Vec::new();
@@ -28,7 +33,7 @@ pub(super) async fn find_published(api: &Api, registry: &str) -> anyhow::Result<
         let version = CrateVersion { krate: member.name.clone(), version: member.version.clone() };
         if member.library().is_none() {
             note(format!("skipping {version}: it has no library"));
-        } else if !is_single && !allows(&member, &access) {
+        } else if !is_single && !allows(&member, &files, access) {
             note(format!(
                 "skipping {version}: `publish` in its Cargo.toml does not allow {registry}"
             ));
@@ -47,11 +52,9 @@ pub(super) async fn find_published(api: &Api, registry: &str) -> anyhow::Result<
 }
 
 /// Returns whether a package may be published to this registry. A job that only documents may not define cargo's names.
-fn allows(member: &ListedPackage, access: &CargoAccess) -> bool {
+fn allows(member: &ListedPackage, files: &CargoFiles, access: &CargoAccess) -> bool {
     let is_ours = |index: &str| access.is_own_index(index);
-    let can_be_ours = |name: &String| {
-        name != "crates-io" && CargoFiles::here().index_of(name).is_none_or(is_ours)
-    };
+    let can_be_ours = |name: &String| name != CRATES_IO && files.index_of(name).is_none_or(is_ours);
     member.publish.as_ref().is_none_or(|names| names.iter().any(can_be_ours))
 }
 

@@ -2,15 +2,14 @@
 
 use cratekeeper_base::patience;
 use cratekeeper_cluster::VersionSummary;
-use cratekeeper_domain::{CrateEvent, CrateName, Event};
-use cratekeeper_http::api::package::history::package_events;
+use cratekeeper_domain::CrateName;
 use cratekeeper_http::cargo::documentation::must_be_shown;
 use cratekeeper_http::limits::README_WAIT_MAX;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{DocsObstacle, VersionUrl};
 use tokio::time::timeout;
 
 use super::failures::{self, FailureRecord};
+use super::removal::has_removed_docs;
 use crate::PageState;
 use crate::contents_cache::Tarball;
 
@@ -32,13 +31,7 @@ pub(crate) async fn find_obstacle(
     if let Err(rejection) = must_be_shown(app, krate) {
         return DocsObstacle::Configuration(rejection.sentence);
     }
-
-    let (id, removal) =
-        (krate.id(), Event::Crate(CrateEvent::DocsRemoved { version: version.version.clone() }));
-    let removals = read_blocking(app, move |app| {
-        Ok(package_events(&app.cluster, &id, |event| *event == removal, None, 1)?.0)
-    });
-    if removals.await.is_ok_and(|events| !events.is_empty()) {
+    if has_removed_docs(app, krate, &version.version).await.unwrap_or(false) {
         return DocsObstacle::DocsRemoved;
     }
 

@@ -26,12 +26,14 @@ use cratekeeper_services::app::App;
 use cratekeeper_store::spool::SpooledFile;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
+use super::removal::has_removed_docs;
+
 static PACKING: Semaphore = Semaphore::const_new(DOCS_PACKED_MAX);
 
 #[derive(utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct StoreQuery {
-    /// Fail instead of replacing documentation. Below feature level 24, a concurrent upload can still be replaced.
+    /// Fail instead of replacing documentation or undoing its removal. Below feature level 24, a concurrent upload can still be replaced.
     #[param(required = false)]
     keep_existing: bool,
 }
@@ -60,7 +62,7 @@ impl StoreQuery {
         (status = 400, description = "The archive is invalid, or does not document this crate. `detail` gives the reason."),
         (status = 403, description = "The token's scopes or crate patterns do not allow this, the account does not own the crate, or the quota of its team is used up."),
         (status = 404, description = "There is no such crate or version."),
-        (status = 409, description = "This registry cannot show documentation of this crate, or `keep_existing` is set and the version has some."),
+        (status = 409, description = "This registry cannot show documentation of this crate, or `keep_existing` is set and the version has or had some."),
         (status = 413, description = "The documentation is too large."),
     ),
     security(("token" = [])),
@@ -78,6 +80,10 @@ pub(crate) async fn store(
     let query = StoreQuery::parse(request.uri().query())?;
     admit(&caller, &krate, &parsed).await?;
     must_be_shown(&app, &krate)?;
+    if query.keep_existing && has_removed_docs(&app, &krate, &parsed).await? {
+        let sentence = "the documentation of this version was removed. To restore it, an owner can run `cratekeeper docs publish`";
+        return Err(Rejection::conflict(sentence).into());
+    }
     admit_docs(&app, &caller, &krate, &parsed).await?;
 
     let (parts, body) = request.into_parts();
