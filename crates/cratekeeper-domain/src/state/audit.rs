@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::audit::{Dismissal, SbomObject, SbomOrigin};
 use crate::event::{AuditEvent, FindingsEvent, RecordedEvent, SbomEvent};
-use crate::format::Ecosystem;
-use crate::name::{Login, Pattern};
+use crate::format::{Ecosystem, Format};
+use crate::name::{Login, PackageId, Pattern};
 
 /// The lists of one release. A retired release keeps them.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -44,6 +44,11 @@ impl ReleaseSboms {
     pub fn lists(&self) -> impl Iterator<Item = (SbomOrigin, &StoredSbom)> {
         let origins = SbomOrigin::ALL.into_iter();
         origins.filter_map(|origin| Some((origin, self.of(origin)?)))
+    }
+
+    /// Returns whether the `Cargo.lock` in the release's tarball is its SBOM. An upload replaces it.
+    pub fn uses_packaged_lock(&self, package: &PackageId) -> bool {
+        package.format() == Format::Crate && self.publisher.is_none()
     }
 
     /// Applies an event about this release.

@@ -10,8 +10,8 @@ use axum::response::{IntoResponse, Response};
 use cratekeeper_api::{ReplacedSbom, SbomRelease, SbomUpload};
 use cratekeeper_base::compute;
 use cratekeeper_domain::{
-    AuditCommand, Checksum, Format, Login, PackageId, SbomChange, SbomCommand, SbomObject,
-    SbomOrigin, StoredSbom, Timestamp, Visibility,
+    AuditCommand, Checksum, Login, PackageId, SbomChange, SbomCommand, SbomObject, SbomOrigin,
+    StoredSbom, Timestamp, Visibility,
 };
 use cratekeeper_formats::krate::packaged_lock::PackagedLock;
 use cratekeeper_formats::sbom::{self, SBOM_BYTES_MAX, Sbom};
@@ -150,7 +150,7 @@ pub fn cyclonedx_of<'a>(
         let (mut packages, mut stored_at_ms) = (0, 0);
         for release in releases {
             let lists = app.cluster.sboms(id, &release.release)?;
-            if id.format() == Format::Crate && lists.publisher.is_none() {
+            if lists.uses_packaged_lock(id) {
                 (all, stored_at_ms) = load_packaged(app, id, &release.release).await?;
                 continue;
             }

@@ -9,6 +9,7 @@ mod overview;
 pub mod queue;
 mod rounds;
 mod survey;
+mod usage;
 mod verdicts;
 mod watch;
 pub mod workers;

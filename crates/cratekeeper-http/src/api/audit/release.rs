@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_base::with_causes;
-use cratekeeper_domain::{Format, PackageId, SbomOrigin};
+use cratekeeper_domain::{PackageId, SbomOrigin};
 use cratekeeper_formats::krate::packaged_lock::PackagedLock;
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::gaps::Gap;
@@ -29,12 +29,6 @@ pub(super) async fn contents(
     id: &PackageId,
     parts: &[ResolvedRelease],
 ) -> Result<Contents, ApiError> {
-    if let (Format::Crate, [part]) = (id.format(), parts)
-        && app.cluster.sboms(id, &part.release)?.publisher.is_none()
-    {
-        return Ok(contents_of_tarball(app, id, &part.release).await);
-    }
-
     let mut contents = Contents::default();
     let mut worker_runs = None;
     // Each origin has its own limit. Otherwise, large lists of the publisher could keep those of the worker unread.
@@ -43,6 +37,9 @@ pub(super) async fn contents(
     let mut read = BTreeMap::<_, (Vec<Gap>, bool)>::new();
     for part in parts {
         let sboms = app.cluster.sboms(id, &part.release)?;
+        if sboms.uses_packaged_lock(id) {
+            return Ok(contents_of_tarball(app, id, &part.release).await);
+        }
         if let (None, None, Some(image)) = (worker_runs, &sboms.worker, id.image()) {
             worker_runs = Some(Workers::running(app).await.can_read(app, &image));
         }

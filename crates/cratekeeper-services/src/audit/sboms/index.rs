@@ -140,7 +140,8 @@ impl Sboms {
             return Ok(mentions);
         }
 
-        let uploaded: HashSet<_> = rows.iter().map(|(id, release, _)| (id, release)).collect();
+        let uploads = rows.iter().filter(|(id, _, sboms)| !sboms.uses_packaged_lock(id));
+        let uploaded: HashSet<_> = uploads.map(|(id, release, _)| (id, release)).collect();
         for name in all_crates(cluster)? {
             for published in cluster.versions(&name.canonical())? {
                 let (id, release) = (name.id(), published.version.to_string());
