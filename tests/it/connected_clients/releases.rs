@@ -71,11 +71,16 @@ async fn a_crate_goes_only_to_the_registry_that_was_named() {
     Published any 1.0.0
     ");
 
-    // As behind a port forward, cargo knows only the public address.
+    // As behind a port forward, cargo knows only the public address: from `--index`, and then from its settings.
     let direct = format!("https://{}", company.cluster.nodes[0].http);
     let _network = network.with(&direct);
-    let options = format!("--server {direct} --ca-file $CA -- --registry crates");
-    user.ok(&format!("{SETUP} cargo; export CRATEKEEPER_TOKEN=$TOKEN; {PUBLISH} {options}")).await;
+    let publish =
+        format!("export CRATEKEEPER_TOKEN=$TOKEN; {PUBLISH} --server {direct} --ca-file $CA");
+    let needs = "[dependencies]\nbase = { path = '../base', version = '1', registry = 'crates' }";
+    write_member(&user, "base", "", "");
+    write_member(&user, "top", needs, "");
+    user.ok(&format!("{publish} --no-verify -- --index {}", Company::INDEX)).await;
+    user.ok(&format!("{SETUP} cargo; {publish} -- --registry crates")).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

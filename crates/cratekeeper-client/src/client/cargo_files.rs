@@ -165,6 +165,7 @@ pub(crate) fn is_alike(name: &str, other: &str) -> bool {
     in_variables(name) == in_variables(other)
 }
 
+/// Stricter than `is_same_index`, because cargo treats other spellings of a host or port as another registry.
 pub(crate) fn is_same_url(url: &str, other: &str) -> bool {
     url.trim_end_matches('/') == other.trim_end_matches('/')
 }

@@ -32,7 +32,8 @@ impl Destination {
 
         let defined = files.definitions(REGISTRIES);
         let names = flag.into_iter().chain(defined.iter().map(|it| it.name.as_str()));
-        let mut indexes = names.filter_map(|name| files.index_of(name));
+        let mut indexes =
+            index.as_deref().into_iter().chain(names.filter_map(|name| files.index_of(name)));
         let url = indexes.find_map(|index| find_url(&urls, index)).unwrap_or(api.url());
 
         let mut access = CargoAccess::fetch(api, url).await?;
