@@ -35,6 +35,11 @@ fn user_of(network: &ClientNetwork, name: &str, cluster: &Cluster) -> PackageUse
         .with("TMPDIR", &home)
 }
 
+/// Returns a network from which these programs reach only the cluster, or `None` if the test must be skipped.
+async fn connect(cluster: &Cluster, programs: &[&str]) -> Option<ClientNetwork> {
+    Some(ClientNetwork::new(&cluster.scratch, programs).await?.with(&cluster.public_url))
+}
+
 /// Writes a library into a folder of the same name.
 fn write_crate(user: &PackageUser, name: &str, dependencies: &str) {
     let package = format!("[package]\nname = '{name}'\nversion = '1.0.0'\nedition = '2021'");

@@ -1,24 +1,20 @@
 //! A build that worked before `setup` or `env` works afterwards, or the command names the conflict.
 
 use cratekeeper_tests::{
-    ClientNetwork, MavenUpstream, NpmUpstream, Package, PypiUpstream, Reply, ScriptedServer,
-    Upstream,
+    MavenUpstream, NpmUpstream, Package, PypiUpstream, Reply, ScriptedServer, Upstream,
 };
 use insta::assert_snapshot;
 use serde_json::json;
 
 use super::company::lines_with;
-use super::{ENV, SETUP, UNDO, cargo_registry, closed, user_of, write_crate};
+use super::{ENV, SETUP, UNDO, cargo_registry, closed, connect, user_of, write_crate};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn manifests_name_a_second_registry_and_downloads_use_its_mirror() {
     let vendor = Upstream::start().await;
     vendor.add(&Package::new("vend-core", "1.0.0"));
     let cluster = closed().set("upstream.vendor", vendor.settings()).start().await;
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["cargo"]).await else {
-        return;
-    };
-    let network = empty.with(&cluster.public_url);
+    let Some(network) = connect(&cluster, &["cargo"]).await else { return };
     let [laptop, job] = ["laptop", "job"].map(|name| user_of(&network, name, &cluster));
 
     // Both already have other names for the registry.
@@ -42,10 +38,7 @@ async fn cargo_keeps_its_builds() {
     let upstream = Upstream::start().await;
     upstream.add(&Package::new("pad", "1.0.0"));
     let cluster = closed().set("upstream.crates-io", upstream.settings()).start().await;
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["cargo"]).await else {
-        return;
-    };
-    let network = empty.with(&cluster.public_url);
+    let Some(network) = connect(&cluster, &["cargo"]).await else { return };
 
     // The project is below the folder with cargo's home, or not.
     for (name, home) in [("below", ".cargo"), ("outside", "cargo")] {
@@ -80,11 +73,9 @@ async fn maven_keeps_its_other_repositories_in_any_encoding_and_folder() {
         .set("upstream.npm", npm.settings())
         .start()
         .await;
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["mvn", "npm"]).await else {
-        return;
-    };
+    let Some(connected) = connect(&cluster, &["mvn", "npm"]).await else { return };
     let url = house.settings()["index"].as_str().expect("a URL").to_owned();
-    let network = empty.with(&cluster.public_url).with(&url);
+    let network = connected.with(&url);
     let user = user_of(&network, "laptop", &cluster);
 
     let profile = format!("<settings><profiles><profile><id>work</id><activation><activeByDefault>true</activeByDefault></activation>
@@ -128,10 +119,7 @@ async fn setup_sends_no_client_to_a_mirror_that_cannot_serve() {
         .set("policy.osv", firewall.url())
         .start()
         .await;
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, &[]).await else {
-        return;
-    };
-    let network = empty.with(&cluster.public_url);
+    let Some(network) = connect(&cluster, &[]).await else { return };
     let user = user_of(&network, "laptop", &cluster);
 
     let problems = [
@@ -155,10 +143,7 @@ async fn a_curated_upstream_needs_no_test_package() {
         .set("upstream.maven", maven.settings())
         .start()
         .await;
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, &[]).await else {
-        return;
-    };
-    let network = empty.with(&cluster.public_url);
+    let Some(network) = connect(&cluster, &[]).await else { return };
     let user = user_of(&network, "laptop", &cluster);
 
     let setup =

@@ -1,11 +1,9 @@
 //! A token goes only to the registry that has issued it.
 
-use cratekeeper_tests::{
-    ClientNetwork, NpmUpstream, Package, PypiUpstream, Reply, ScriptedServer, Wheel,
-};
+use cratekeeper_tests::{NpmUpstream, Package, PypiUpstream, Reply, ScriptedServer, Wheel};
 use serde_json::json;
 
-use super::{ENV, SETUP, UNDO, cargo_registry, closed, user_of, write_crate};
+use super::{ENV, SETUP, UNDO, cargo_registry, closed, connect, user_of, write_crate};
 
 const KIT: &str = "kit = { version = '1', registry = 'crates' }";
 
@@ -26,10 +24,8 @@ fn received(server: &ScriptedServer) -> Vec<String> {
 async fn cargo_tells_two_registries_with_one_name_apart() {
     let (cluster, other) = tokio::join!(closed().start(), stranger());
     cluster.admin().publish(&Package::new("kit", "1.0.0")).await.expect_ok("a crate");
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, &["cargo"]).await else {
-        return;
-    };
-    let network = empty.with(&cluster.public_url).with(&other.url());
+    let Some(connected) = connect(&cluster, &["cargo"]).await else { return };
+    let network = connected.with(&other.url());
     let user = user_of(&network, "a name with spaces", &cluster);
     for (project, url) in [("ours", cluster.public_url.clone()), ("theirs", other.url())] {
         write_crate(&user, project, KIT);
@@ -75,10 +71,8 @@ async fn python_and_yarn_send_no_token_to_another_server() {
         .start()
         .await;
     let programs = ["pip", "uv", "yarn4"];
-    let Some(empty) = ClientNetwork::new(&cluster.scratch, &programs).await else {
-        return;
-    };
-    let network = empty.with(&cluster.public_url).with(&other.url());
+    let Some(connected) = connect(&cluster, &programs).await else { return };
+    let network = connected.with(&other.url());
     let url = other.url();
 
     for (name, connect) in [("job", ENV), ("laptop", &format!("{SETUP} pip,uv"))] {

@@ -8,8 +8,6 @@ use cratekeeper_tests::{
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::rules::advisories_are_recorded;
-
 /// A crate that needs this public one.
 fn needing(name: &str, needed: &str, requirement: &str) -> Package {
     let table = format!("[dependencies.{needed}]\nversion = \"{requirement}\"\n");
@@ -28,7 +26,7 @@ async fn start(upstream: &Upstream) -> Cluster {
     });
     let cluster = starting.await;
     let admin = cluster.admin();
-    advisories_are_recorded(&admin).await;
+    admin.recorded("advisories_read", 1).await;
     admin.get(&mirrored_index_path("engine")).await.expect_ok("engine");
     let download = admin.get(&mirrored_crate_path("mit-part", "1.0.0")).await;
     download.expect_ok("a license");

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Client, Cluster, Package, Upstream, ago, mirrored_crate_path, mirroring_crates, wait_until,
+    Client, Cluster, Package, Upstream, ago, mirrored_crate_path, mirroring_crates,
 };
 use futures::future::join_all;
 use reqwest::Method;
@@ -73,7 +73,7 @@ async fn cargo_obeys_every_rule() {
         stored.expect_ok("a stored tarball");
     }
     remove_versions(&client, &upstream, &cluster).await;
-    advisories_are_recorded(&client).await;
+    client.recorded("advisories_read", 1).await;
     cluster.apply_policy(&policy(), &[]).await;
 
     new_builds_avoid_hidden_and_denied_versions(&cluster).await;
@@ -205,14 +205,4 @@ fn with_part(file: &str, part: &str) -> String {
         format!("{line}\n")
     });
     lines.collect()
-}
-
-/// A node reads them a few seconds after it has become the leader.
-pub(super) async fn advisories_are_recorded(client: &Client) {
-    wait_until("the advisories are recorded", async || {
-        let history = client.history().await;
-        let mut kinds = history.iter().map(|event| &event["type"]);
-        kinds.any(|kind| kind == "advisories_read")
-    })
-    .await;
 }
