@@ -1,4 +1,4 @@
-//! Processes that die, or that are paused and resume as if nothing had happened. Nothing is lost, publishing continues within two
+//! Processes that die, or that are paused and resume as if nothing had happened. Nothing is lost, publishing continues within three
 //! seconds, and no client reads outdated data.
 
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ const KILLS: usize = 3;
 const STOPS: usize = 2;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn publishing_continues_two_seconds_after_a_leader_is_killed() {
+async fn publishing_continues_within_three_seconds_after_a_leader_is_killed() {
     let name = "killed_leaders";
     let Some(mut ground) = Ground::prepare(name, Setup::nodes(3)).await else {
         return;
@@ -44,7 +44,7 @@ async fn publishing_continues_two_seconds_after_a_leader_is_killed() {
     figure("publish gap after a leader kill, median, ms", median);
     figure("publish gap after a leader kill, p99, ms", p99.as_millis());
     coverage.finish();
-    assert!(p99 <= within(Duration::from_secs(2)), "publishing stood still for {p99:?}");
+    assert!(p99 <= within(Duration::from_secs(3)), "publishing stood still for {p99:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

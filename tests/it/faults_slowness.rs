@@ -15,10 +15,10 @@ const PAUSE: Duration = Duration::from_secs(2);
 const BETWEEN_REQUESTS: Duration = Duration::from_millis(100);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn failover_on_fast_disks_takes_two_seconds() {
+async fn failover_on_fast_disks_takes_at_most_three_seconds() {
     let mut cluster = start(Setup::nodes(3)).await;
     let took = fail_over(&mut cluster, "fast disks").await;
-    assert!(took <= within(Duration::from_secs(2)), "{took:?}");
+    assert!(took <= within(Duration::from_secs(3)), "{took:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,6 +1,7 @@
 //! Nodes are restarted one after the other, with the same release and with different ones. Cargo, readers and publishers work behind a
 //! load balancer meanwhile, and no request fails.
 
+mod raft_versions;
 mod recalls;
 
 use std::path::Path;
@@ -9,7 +10,7 @@ use std::time::{Duration, Instant};
 use cratekeeper_domain::{Feature, NEWEST_LEVEL};
 use cratekeeper_tests::{
     Answer, Balance, CargoAtWork, Cluster, Package, Setup, figure, older_release, previous_release,
-    wait_until,
+    shipped_release, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -51,6 +52,14 @@ async fn a_rolling_restart_behind_a_default_balancer_fails_no_request() {
 async fn a_rolling_upgrade_and_downgrade_fail_no_request() {
     if let Some(previous) = previous_release() {
         upgrade_and_downgrade(previous, PREVIOUS_LEVEL).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn upgrades_from_the_shipped_release_fail_no_request() {
+    if let Some(shipped) = shipped_release() {
+        upgrade_and_downgrade(&shipped, PREVIOUS_LEVEL).await;
+        raft_versions::lead_each_other(&shipped).await;
     }
 }
 

@@ -135,7 +135,7 @@ pub use pages::{Block, Page, Stage, pages, released_pages, workspace_files};
 pub use pods::{Manifests, Pods, Termination};
 pub use ports::free_port;
 pub use power::{PoweredDisk, Tear, Torn, UnsyncedTails};
-pub use previous::{older_release, previous_commit, previous_release};
+pub use previous::{older_release, previous_commit, previous_release, shipped_release};
 pub use process::Process;
 pub use promtool::promtool;
 pub use public_registry::{

@@ -1,7 +1,8 @@
 //! Builds older releases from this repository's history, for tests in which different releases run together.
 //!
-//! The old sources stay unchanged, but the old manifests are merged with today's. Thus every library has the same version and
-//! features as in the build of the tests, and is not compiled a second time.
+//! The old sources stay unchanged, but the old manifests are merged with today's. Thus libraries have the same version and features as in the
+//! build of the tests, and are not compiled a second time. Only those that a release pins, such as openraft, keep their old version.
+//! [`shipped_release`] keeps all of them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,7 @@ use std::sync::OnceLock;
 use std::time::Instant;
 
 use parking_lot::Mutex;
-use semver::VersionReq;
+use semver::{Op, VersionReq};
 use toml::{Table, Value};
 
 use crate::binary::{build_command, target_dir, tools, work_dir, workspace};
@@ -25,10 +26,18 @@ struct OlderRelease {
     commit: String,
 }
 
+/// The libraries with which a release is built.
+#[derive(Clone, Copy)]
+enum Libraries {
+    Current,
+    /// Those of its own `Cargo.lock`.
+    Locked,
+}
+
 /// The binary of the previous release. If the history is not available, skips the test and returns `None`.
 pub fn previous_release() -> Option<&'static Path> {
     static BUILT: OnceLock<Option<PathBuf>> = OnceLock::new();
-    let built = BUILT.get_or_init(|| build(older_releases().first()?));
+    let built = BUILT.get_or_init(|| build(older_releases().first()?, Libraries::Current));
     require("git-history", built.as_deref())
 }
 
@@ -36,7 +45,12 @@ pub fn previous_release() -> Option<&'static Path> {
 pub fn older_release(name: &str) -> Option<PathBuf> {
     let releases = older_releases();
     let found = releases.iter().find(|release| release.name == name);
-    require("git-history", build(found.expect("the file names this release")))
+    require("git-history", build(found.expect("the file names this release"), Libraries::Current))
+}
+
+/// Like [`previous_release`], but built from its own `Cargo.lock`. That takes as long as a first start.
+pub fn shipped_release() -> Option<PathBuf> {
+    require("git-history", build(older_releases().first()?, Libraries::Locked))
 }
 
 /// The commit of the previous release.
@@ -55,10 +69,13 @@ fn older_releases() -> Vec<OlderRelease> {
 }
 
 /// Builds a release only once. Its binary is kept with the tools, so it outlasts `cargo clean` and changes of today's libraries.
-fn build(OlderRelease { name, commit }: &OlderRelease) -> Option<PathBuf> {
+fn build(OlderRelease { name, commit }: &OlderRelease, libraries: Libraries) -> Option<PathBuf> {
     static BUILDING: Mutex<()> = Mutex::new(());
     let _building = BUILDING.lock();
-    let binary = format!("cratekeeper-{}", &commit[..7]);
+    let binary = match libraries {
+        Libraries::Current => format!("cratekeeper-{}", &commit[..7]),
+        Libraries::Locked => format!("cratekeeper-{}-locked", &commit[..7]),
+    };
     let kept = tools().join("releases").join(&binary);
     if kept.exists() {
         return Some(kept);
@@ -67,16 +84,16 @@ fn build(OlderRelease { name, commit }: &OlderRelease) -> Option<PathBuf> {
     let began = Instant::now();
     let sources = work_dir().join("older").join(commit);
     extract(commit, &sources)?;
-    join_manifests(&sources, &binary);
-    fs::copy(workspace().join("Cargo.lock"), sources.join("Cargo.lock"))
-        .expect("the sources can be completed");
-    compile(&sources, &binary);
+    let built = match libraries {
+        Libraries::Current => compile_with_current_libraries(&sources, &binary),
+        Libraries::Locked => compile_locked(&sources),
+    };
     figure(&format!("building release {name}, s"), began.elapsed().as_secs());
 
     // An interrupted copy must not look like a kept program.
     let unfinished = kept.with_extension("unfinished");
     fs::create_dir_all(tools().join("releases")).expect("the tools are writable");
-    fs::copy(target_dir().join("debug").join(binary), &unfinished).expect("cargo has built it");
+    fs::copy(built, &unfinished).expect("cargo has built it");
     fs::rename(unfinished, &kept).expect("the tools are writable");
     Some(kept)
 }
@@ -98,24 +115,38 @@ fn extract(commit: &str, to: &Path) -> Option<()> {
         .current_dir(workspace())
         .args(["archive", "--output"])
         .arg(&archive)
-        .args([commit, "Cargo.toml", "crates", "proto", "tests/Cargo.toml"])
+        .arg(commit)
         .status();
     assert!(archived.is_ok_and(|status| status.success()), "git archive");
     let file = fs::File::open(&archive).expect("git wrote the archive");
     tar::Archive::new(file).unpack(to).expect("git wrote a tar");
     fs::remove_file(archive).expect("the build directory is writable");
-    // The old tests are not run. Their manifest is needed only to request the same features as today's tests.
-    for stub in ["tests/src/lib.rs", "tests/it/main.rs"] {
-        let stub = to.join(stub);
-        fs::create_dir_all(stub.parent().expect("it is in a directory")).expect("writable");
-        fs::write(stub, "//! Nothing.\n").expect("the build directory is writable");
-    }
     Some(())
 }
 
-fn compile(sources: &Path, binary: &str) {
-    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let mut command = build_command(cargo);
+/// It has a target directory of its own, because its program would replace today's.
+fn compile_locked(sources: &Path) -> PathBuf {
+    let target = sources.with_file_name("locked");
+    let mut command = cargo_build(sources);
+    command.args(["--locked", "--bin", "cratekeeper", "--target-dir"]).arg(&target);
+    compile(command.env("CARGO_INCREMENTAL", "0").env("CARGO_PROFILE_DEV_DEBUG", "false"));
+    target.join("debug/cratekeeper")
+}
+
+fn compile_with_current_libraries(sources: &Path, binary: &str) -> PathBuf {
+    join_manifests(sources, binary);
+    fs::copy(workspace().join("Cargo.lock"), sources.join("Cargo.lock"))
+        .expect("the sources can be completed");
+
+    // The old tests are not run. Their manifest is needed only to request the same features as today's tests.
+    for stub in ["tests/src/lib.rs", "tests/it/main.rs"] {
+        let stub = sources.join(stub);
+        let folder = stub.parent().expect("it is in a directory");
+        fs::remove_dir_all(folder).and_then(|()| fs::create_dir(folder)).expect("writable");
+        fs::write(stub, "//! Nothing.\n").expect("the build directory is writable");
+    }
+
+    let mut command = cargo_build(sources);
     // The value of this variable becomes a part of the file names of our own crates, and `env` only runs the compiler. With a path that
     // belongs to this release, cargo can never take its crates for those of another release with the same version, or for today's.
     let compiler = sources.join("env");
@@ -124,12 +155,18 @@ fn compile(sources: &Path, binary: &str) {
     }
     command.env("RUSTC_WORKSPACE_WRAPPER", compiler);
     // With the empty test, cargo selects the same features as for tests.
-    let output = command
-        .args(["build", "--workspace", "--test", "it", "--bin", binary])
-        .arg("--manifest-path")
-        .arg(sources.join("Cargo.toml"))
-        .output()
-        .expect("cargo starts");
+    compile(command.args(["--workspace", "--test", "it", "--bin", binary]));
+    target_dir().join("debug").join(binary)
+}
+
+fn cargo_build(sources: &Path) -> Command {
+    let mut command = build_command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.args(["build", "--manifest-path"]).arg(sources.join("Cargo.toml"));
+    command
+}
+
+fn compile(command: &mut Command) {
+    let output = command.output().expect("cargo starts");
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "the previous release:\n{said}");
     let compiled = said.lines().filter(|line| line.contains("Compiling"));
@@ -241,12 +278,16 @@ fn join(mut old: Table, new: &Table) -> Table {
     old
 }
 
-/// Returns the numbers that compatible versions share: `0.6` for `0.6.4`, and `1` for `1.2`.
-fn series(dependency: &Table) -> Option<(u64, Option<u64>)> {
+/// Returns what compatible versions share: `0.6` for `0.6.4`, and `1` for `1.2`. A pinned version is compatible with no other.
+fn series(dependency: &Table) -> Option<String> {
     let requirement = dependency.get("version")?.as_str()?;
     let requirement = VersionReq::parse(requirement).ok()?;
     let first = requirement.comparators.first()?;
-    Some((first.major, first.minor.filter(|_| first.major == 0)))
+    Some(match (first.op, first.major) {
+        (Op::Exact, _) => first.to_string(),
+        (_, 0) => format!("0.{}", first.minor?),
+        (_, major) => major.to_string(),
+    })
 }
 
 fn detailed(dependency: &Value) -> Table {

@@ -25,7 +25,7 @@ pub(crate) struct Patience {
 }
 
 impl Patience {
-    /// openraft sends heartbeats up to a fifth of the interval late.
+    /// Leaves time for late heartbeats. Release 0.6.0 sends them up to a fifth of the interval late.
     pub(crate) fn new(heartbeat: Duration) -> Patience {
         Patience { silence: (heartbeat * 5 / 3).max(Duration::from_millis(250)) }
     }

@@ -192,7 +192,6 @@ impl Node {
             .map_err(|error| while_starting(data_dir, "open the snapshots", error))?;
         let snapshots = Arc::new(snapshots);
         self.check_what_the_log_needs(&log, &snapshots)?;
-        let has_gap = self.warn_of_a_lost_tail(&log)? || newest_id(&snapshots) < log.purged();
         let peers = Peers::new(self.host.contact.patience);
         let (dialer, delays) = (self.dialer.clone(), self.host.delays.clone());
         let network = PeerNetwork::new(dialer, identity.clone(), peers.clone(), delays.clone())
@@ -230,11 +229,6 @@ impl Node {
             .ok_or_else(|| StartError::Refused("the member was just set".to_owned()))?;
         self.serve_members(member);
         background::start(self);
-        if has_gap {
-            // openraft purges the log to close the gap. Without a newer snapshot, a follower that needs these entries could never catch up.
-            let asked = member.raft.trigger().snapshot().await;
-            asked.map_err(|error| self.raft_does_not_start(&error))?;
-        }
         Ok(member)
     }
 
@@ -250,7 +244,14 @@ impl Node {
             .live()
             .applied()
             .map_err(|error| while_starting(&self.options.data_dir, "read the state", error))?;
-        let (have, begins) = (applied.max(newest_id(snapshots)), log.purged());
+        // Applying does not wait for this node's own log, so a power cut can cause this. So can a disk that does not really sync. openraft
+        // closes the gap with a snapshot, but the operator should know.
+        if log.last() < applied {
+            tracing::warn!(?applied, log = ?log.last(), "the Raft log ends before the last applied entry: the last shutdown was not clean");
+        }
+
+        let in_snapshot = snapshots.newest().and_then(|newest| newest.meta.last_log_id);
+        let (have, begins) = (applied.max(in_snapshot), log.purged());
         if begins <= have {
             return Ok(());
         }
@@ -295,22 +296,6 @@ impl Node {
         let message = corruption_message(&self.options.data_dir, &found);
         self.fail(Failure::Refused(message));
         true
-    }
-
-    /// Warns if the log ends before the applied state. A disk that reports writes as synced when they are not can cause this. After a power
-    /// cut it can also happen on a good disk, because applying does not wait for this node's own log. openraft fills the gap, but the
-    /// operator should know. Returns whether there is a gap.
-    fn warn_of_a_lost_tail(&self, log: &LogStore) -> Result<bool, StartError> {
-        let applied = self
-            .state
-            .live()
-            .applied()
-            .map_err(|error| while_starting(&self.options.data_dir, "read the state", error))?;
-        let has_gap = log.last() < applied;
-        if has_gap {
-            tracing::warn!(?applied, log = ?log.last(), "the Raft log ends before the last applied entry: the last shutdown was not clean");
-        }
-        Ok(has_gap)
     }
 
     /// Progress and condition of this node at this moment.
@@ -394,11 +379,10 @@ fn raft_config(cluster: &str, options: &RaftOptions) -> Result<Config, StartErro
         election_timeout_min: millis(options.election_min),
         election_timeout_max: millis(options.election_max),
         enable_pre_vote: Some(true),
-        // After a power cut, a node may restart with an older state. So it must win an election before it leads again.
+        // A restarted leader would campaign without a pre-vote, and could depose its successor.
         enable_leader_restore: Some(false),
         snapshot_policy: SnapshotPolicy::LogsSinceLast(options.snapshot_entries),
         max_in_snapshot_log_to_keep: options.keep_entries,
-        replication_lag_threshold: options.keep_entries.max(options.snapshot_entries),
         purge_batch_size: 4_096,
         install_snapshot_timeout: 60_000,
         // See `Delays::allows_heartbeat`.
@@ -415,9 +399,4 @@ pub(crate) fn storage(
     source: impl std::error::Error + Send + Sync + 'static,
 ) -> StartError {
     StartError::Storage { what: what.to_owned(), source: Box::new(source) }
-}
-
-/// Position of the newest snapshot in the log.
-fn newest_id(snapshots: &Snapshots) -> Option<raft_types::LogId> {
-    snapshots.newest()?.meta.last_log_id
 }

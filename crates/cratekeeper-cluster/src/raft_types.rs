@@ -3,6 +3,7 @@
 pub(crate) mod convert;
 
 use bytes::Bytes;
+use openraft::raft::VoteRequest;
 
 use crate::api::NodeRole;
 
@@ -73,3 +74,15 @@ pub(crate) type Entry = openraft::type_config::alias::EntryOf<TypeConfig>;
 pub(crate) type Membership = openraft::Membership<u64, Member>;
 pub(crate) type StoredMembership = openraft::type_config::alias::StoredMembershipOf<TypeConfig>;
 pub(crate) type SnapshotMeta = openraft::type_config::alias::SnapshotMetaOf<TypeConfig>;
+
+/// The request of a candidate. `predecessor` is a leader that has transferred its leadership, so voters need not wait for its lease to expire.
+/// That holds only for the next term.
+pub(crate) fn vote_request(
+    vote: Vote,
+    last_log_id: Option<LogId>,
+    predecessor: Option<Vote>,
+) -> VoteRequest<TypeConfig> {
+    let leadership_transfer_from =
+        predecessor.filter(|leader| leader.leader_id.term + 1 == vote.leader_id.term);
+    VoteRequest { vote, last_log_id, leadership_transfer_from }
+}

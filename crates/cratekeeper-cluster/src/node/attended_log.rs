@@ -2,12 +2,10 @@
 //! an election timeout, so the node sends votes and heartbeats in the meantime; see `stand_in`.
 
 use std::io;
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use openraft::OptionalSend;
-use openraft::raft::VoteRequest;
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use tokio::time::Instant;
 
@@ -15,7 +13,7 @@ use crate::api::Delay;
 use crate::node::{JoinedNode, Node};
 use crate::peer::NewestVote;
 use crate::raft::log_store::LogStore;
-use crate::raft_types::{Entry, LogId, TypeConfig, Vote};
+use crate::raft_types::{Entry, LogId, TypeConfig, Vote, vote_request};
 
 const WARN_AFTER: Duration = Duration::from_secs(1);
 
@@ -84,13 +82,7 @@ impl AttendedLog {
         match write {
             _ if leads => member.lead_during(writing, vote, timing).await,
             Write::Vote(_) => {
-                let successor_term = node.host.successor_term.load(Ordering::Relaxed);
-                let request = VoteRequest {
-                    vote,
-                    last_log_id: self.log.last(),
-                    // Without it, the previous leader refuses until its lease has expired.
-                    leadership_transfer: vote.leader_id.term == successor_term,
-                };
+                let request = vote_request(vote, self.log.last(), *node.host.predecessor.lock());
                 member.campaign_during(writing, request, timing).await
             }
             Write::Deletion => writing.await,

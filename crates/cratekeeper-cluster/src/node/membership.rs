@@ -71,7 +71,8 @@ impl JoinedNode {
         *metrics.membership_config.log_id()
     }
 
-    /// Returns false if the membership has changed since `seen`, or is being changed now. The caller must then decide again.
+    /// Returns false if the membership has changed since `seen`, or cannot be changed yet: another change, or the first entry of this
+    /// leader, is not committed. The caller must then decide again.
     pub(crate) async fn change(
         &self,
         seen: Option<raft_types::LogId>,
@@ -87,7 +88,10 @@ impl JoinedNode {
             Ok(Ok(_)) => Ok(true),
             Ok(Err(RaftError::APIError(
                 ClientWriteError::PreconditionFailed(_)
-                | ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(_)),
+                | ClientWriteError::ChangeMembershipError(
+                    ChangeMembershipError::InProgress(_)
+                    | ChangeMembershipError::UncommittedLeaderLog(_),
+                ),
             ))) => Ok(false),
             Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => {
                 Err(CallError::NotLeader(self.leader()))
@@ -166,7 +170,7 @@ impl Node {
         let metrics = member.metrics();
         let membership = metrics.membership_config.membership();
         let [voters] = membership.get_joint_config().as_slice() else {
-            // A change of voters has two steps, and its leader could not make the second one. Until then, both sets of voters must agree to
+            // Replacing a voter has two steps, and its leader could not make the second one. Until then, both sets of voters must agree to
             // each write. This change keeps the new set.
             let is_committed = metrics.committed_membership_config == metrics.membership_config;
             let can_commit = is_committed && self.answer_everywhere(member, membership);

@@ -120,7 +120,7 @@ impl Node {
             stopping: stopping.clone(),
             joined: OnceLock::new(),
             receiving: Arc::default(),
-            successor_term: 0.into(),
+            predecessor: None.into(),
         });
         Arc::new(Node {
             options,

@@ -2,17 +2,16 @@
 //! follower reports what it has applied.
 
 use std::collections::VecDeque;
-use std::pin::pin;
 use std::time::Duration;
 
 use cratekeeper_wire::pb::peer as pb;
 use cratekeeper_wire::pb::peer::peer_client::PeerClient;
-use futures::{Stream, StreamExt};
+use futures::{FutureExt, Stream, StreamExt};
 use openraft::base::BoxStream;
 use openraft::errors::RPCError;
-use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult};
 use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
@@ -36,36 +35,35 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(4);
 /// Time limit for the result of a request that the follower does not report to be writing. Only this limit detects that one direction of
 /// the connection is broken, because the follower's reports still arrive.
 const RESULT_TIMEOUT: Duration = Duration::from_secs(6);
-
-pub(super) type Results =
-    BoxStream<'static, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>;
+const RESEND_DELAY_MIN: Duration = Duration::from_millis(50);
+const RESEND_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// Opens a stream. It ends when `input` has ended and every request is answered, after the first refusal, or with an error when the
 /// follower is lost. Dropping the stream drops `input` immediately.
-pub(super) async fn open<S>(
+///
+/// The first request waits for `resend_delay`, which grows while the follower accepts streams but no entries, as with a full disk. The stream is
+/// open during that pause, unlike during Raft's backoff, so the leader keeps getting the follower's reports.
+pub(super) async fn open<'s, S>(
     mut client: PeerClient<Channel>,
     stamp: &Stamp,
-    mut input: S,
+    input: S,
     connection: Connection,
     trust: CancellationToken,
-) -> Result<Results, RPCError<TypeConfig>>
+    resend_delay: &'s mut Duration,
+) -> Result<BoxStream<'s, Item>, RPCError<TypeConfig>>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
 {
-    // Wait for a request first: after a failure Raft pauses inside `input`, and connecting immediately would retry without a pause. The
-    // wait is short, because an idle Raft has no request for a long time, and the leader still needs reports from its followers.
-    let parts = match timeout(connection.first_request_timeout, input.next()).await {
-        Ok(Some(first)) => append_to_pb(first, REQUEST_BYTES).into(),
-        Ok(None) => return Ok(futures::stream::empty().boxed()),
-        Err(_) => VecDeque::new(),
-    };
+    let delay = std::mem::take(resend_delay);
+    let input = sleep(delay).map(|()| input).flatten_stream().boxed();
+
     let (requests, outgoing) = mpsc::channel(QUEUED_REQUESTS);
     let mut call = Request::new(ReceiverStream::new(outgoing));
     stamp.put(call.metadata_mut());
     let opening = client.append(call);
     let replies = within(Instant::now() + OPEN_TIMEOUT, opening).await;
     let session = Session {
-        outgoing: Outgoing { input: Some(input), parts, requests: Some(requests) },
+        outgoing: Outgoing { input: Some(input), parts: VecDeque::new(), requests: Some(requests) },
         replies: replies.map_err(|status| unreachable(&status))?,
         unanswered: 0,
         heard: Instant::now(),
@@ -74,11 +72,18 @@ where
         connection,
         trust,
     };
-    Ok(futures::stream::unfold(Some(session), |session| async { session?.next().await }).boxed())
+
+    let mut next_delay = (delay * 2).clamp(RESEND_DELAY_MIN, RESEND_DELAY_MAX);
+    let results = futures::stream::unfold(Some(session), |session| async { session?.next().await });
+    let results = results.inspect(move |result| match result {
+        Ok(_) => next_delay = Duration::ZERO,
+        Err(_) => *resend_delay = next_delay,
+    });
+    Ok(results.boxed())
 }
 
-struct Session<S> {
-    outgoing: Outgoing<S>,
+struct Session {
+    outgoing: Outgoing,
     replies: Streaming<pb::AppendStreamReply>,
     unanswered: usize,
     heard: Instant,
@@ -91,14 +96,11 @@ struct Session<S> {
     trust: CancellationToken,
 }
 
-type Item = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+type Item = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
-impl<S> Session<S>
-where
-    S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
-{
+impl Session {
     /// Returns the next result and, unless it is the last one, the session to continue with.
-    async fn next(mut self) -> Option<(Item, Option<Session<S>>)> {
+    async fn next(mut self) -> Option<(Item, Option<Session>)> {
         loop {
             if self.outgoing.is_done() && self.unanswered == 0 {
                 return None;
@@ -154,15 +156,15 @@ where
     fn receive(
         &mut self,
         reply: pb::AppendStreamReply,
-    ) -> Result<Option<StreamAppendResult<TypeConfig>>, Status> {
+    ) -> Result<Option<AppendResult<TypeConfig>>, Status> {
         match reply.reply {
             Some(pb::append_stream_reply::Reply::Result(result)) => {
                 self.unanswered = self.unanswered.saturating_sub(1);
                 self.waiting = Instant::now();
                 let result = append_result_from_pb(&result)
                     .map_err(|error| Status::data_loss(error.to_string()))?;
-                if let Err(StreamAppendError::Conflict(entry)) = &result
-                    && !self.connection.accepts_conflict(entry.index, Instant::now())
+                if let Err(AppendError::Conflict { log_id, .. }) = &result
+                    && !self.connection.accepts_conflict(log_id.index, Instant::now())
                 {
                     let why = "the follower lacks entries that it has applied";
                     return Err(Status::unavailable(why));
@@ -202,19 +204,16 @@ where
     }
 }
 
-struct Outgoing<S> {
+struct Outgoing {
     /// `None` when Raft has no more requests for this stream.
-    input: Option<S>,
+    input: Option<BoxStream<'static, AppendEntriesRequest<TypeConfig>>>,
     /// Remaining parts of the request that is being sent.
     parts: VecDeque<pb::AppendRequest>,
     /// `None` when the connection accepts no more requests.
     requests: Option<mpsc::Sender<pb::AppendRequest>>,
 }
 
-impl<S> Outgoing<S>
-where
-    S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
-{
+impl Outgoing {
     fn is_done(&self) -> bool {
         self.input.is_none() && self.parts.is_empty()
     }
@@ -235,7 +234,7 @@ where
         };
         if self.parts.is_empty() {
             let next = match &mut self.input {
-                Some(input) => pin!(input).next().await,
+                Some(input) => input.next().await,
                 None => None,
             };
             match next {
@@ -254,40 +253,5 @@ where
                 false
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tonic::transport::Endpoint;
-
-    use super::*;
-    use crate::contact::Patience;
-    use crate::identity::Identity;
-    use crate::peer::peers::{Peers, RECONNECT_INTERVAL};
-
-    #[tokio::test]
-    async fn raft_pauses_before_it_reconnects_to_a_follower() {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = listener.local_addr().unwrap();
-        drop(listener);
-        let channel = Endpoint::from_shared(format!("http://{address}")).unwrap().connect_lazy();
-        let identity = Identity { cluster: "c1".to_owned(), node: 1, incarnation: "a".to_owned() };
-        let stamp = Stamp::new(&identity, 2, "b").unwrap();
-        let peers = Peers::new(Patience::new(Duration::from_millis(150)));
-        let mut took = Vec::new();
-        for _ in 0..2 {
-            let opening = open(
-                PeerClient::new(channel.clone()),
-                &stamp,
-                futures::stream::pending(),
-                peers.connect(2),
-                CancellationToken::new(),
-            );
-            let began = Instant::now();
-            assert!(opening.await.is_err(), "no one listens there");
-            took.push(began.elapsed());
-        }
-        assert!(took[1] >= RECONNECT_INTERVAL, "it tried again without a pause: {took:?}");
     }
 }

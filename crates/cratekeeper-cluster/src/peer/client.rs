@@ -12,8 +12,8 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
-    StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::Mutex;
@@ -81,7 +81,13 @@ impl PeerNetwork {
     }
 
     fn target(&self, node: u64, member: &Member, purpose: Purpose) -> PeerTarget {
-        PeerTarget { network: self.clone(), node, member: member.clone(), purpose }
+        PeerTarget {
+            network: self.clone(),
+            node,
+            member: member.clone(),
+            purpose,
+            resend_delay: Duration::ZERO,
+        }
     }
 
     /// Returns a client and the identity that its calls must carry.
@@ -130,6 +136,8 @@ pub(crate) struct PeerTarget {
     member: Member,
     /// What Raft has created this for. `Control` stands for heartbeats: they are single requests and must not open an append stream.
     purpose: Purpose,
+    /// See [`append::open`].
+    resend_delay: Duration,
 }
 
 impl PeerTarget {
@@ -166,7 +174,7 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         let PeerNetwork { peers, delays, .. } = &self.network;
         if !delays.allows_heartbeat(peers.unanswered_for()) {
             return Err(withheld("no quorum answers this leader"));
@@ -189,11 +197,7 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
             delays.note(Delay::Election);
         }
 
-        Ok(match append_result_from_pb(&reply).map_err(|error| malformed(&error))? {
-            Ok(matched) => AppendEntriesResponse::PartialSuccess(matched),
-            Err(StreamAppendError::Conflict(_)) => AppendEntriesResponse::Conflict,
-            Err(StreamAppendError::HigherVote(vote)) => AppendEntriesResponse::HigherVote(vote),
-        })
+        append_result_from_pb(&reply).map_err(|error| malformed(&error))
     }
 
     fn stream_append<'s, S>(
@@ -203,7 +207,7 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
     ) -> BoxFuture<
         's,
         Result<
-            BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>,
+            BoxStream<'s, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>,
             RPCError<TypeConfig>,
         >,
     >
@@ -217,8 +221,7 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
             let trust = self.network.dialer.trust();
             let (client, stamp) = self.client(Purpose::Append)?;
             let connection = self.network.peers.connect(self.node);
-            let results = append::open(client, &stamp, input, connection, trust).await?;
-            Ok(results as BoxStream<'s, _>)
+            append::open(client, &stamp, input, connection, trust, &mut self.resend_delay).await
         })
     }
 
@@ -288,19 +291,13 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
         transfer_reply_from_pb(&request, &reply).map_err(|error| malformed(&error))
     }
 
-    /// Short at first, because a restarting node is back within seconds. Raft keeps pausing until a request has succeeded, even if it had
-    /// nothing to send for hours. So there is no pause once the follower reports on a new stream, or it would be late with the next write.
+    /// An append stream also carries the follower's reports, so it is reopened soon, however often that has failed.
     fn backoff(&self) -> Option<Backoff> {
-        let growing = (0..5).map(|step| Duration::from_millis(50 << step));
-        let pauses = growing.chain(std::iter::repeat(Duration::from_secs(1)));
         if self.purpose != Purpose::Append {
-            return Some(Backoff::new(pauses));
+            return None;
         }
         let (peers, node) = (self.network.peers.clone(), self.node);
-        Some(Backoff::new(pauses.map(move |pause| {
-            let is_back = peers.get(node).is_some_and(|peer| peer.connected);
-            if is_back { Duration::ZERO } else { pause }
-        })))
+        Some(Backoff::new(std::iter::repeat_with(move || peers.reconnect_interval(node))))
     }
 }
 

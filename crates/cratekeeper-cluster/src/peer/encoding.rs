@@ -2,8 +2,8 @@
 
 use cratekeeper_wire::pb::peer as pb;
 use openraft::raft::{
-    AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderError,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, TransferLeaderError, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use prost::Message;
 
@@ -11,10 +11,10 @@ use crate::raft_types::convert::{
     MalformedMessage, entry_from_pb, entry_to_pb, log_id_from_pb, log_id_to_pb, vote_from_pb,
     vote_to_pb,
 };
-use crate::raft_types::{TypeConfig, Vote};
+use crate::raft_types::{TypeConfig, Vote, vote_request};
 
 type AppendRequest = AppendEntriesRequest<TypeConfig>;
-type AppendResult = StreamAppendResult<TypeConfig>;
+type AppendResult = openraft::raft::AppendResult<TypeConfig>;
 
 fn some_vote(vote: Option<&pb::Vote>) -> Result<Vote, MalformedMessage> {
     vote.map(vote_from_pb).ok_or(MalformedMessage("a message without a vote"))
@@ -64,10 +64,11 @@ pub(super) fn append_result_to_pb(result: &AppendResult) -> pb::AppendReply {
     use pb::append_reply::Outcome;
     let outcome = match result {
         Ok(matched) => Outcome::Matched(pb::Matched { log_id: matched.as_ref().map(log_id_to_pb) }),
-        Err(StreamAppendError::Conflict(previous)) => {
+        // Without the hint, the leader finds the last common entry with a binary search.
+        Err(AppendError::Conflict { log_id: previous, hint: _ }) => {
             Outcome::Conflict(pb::Conflict { previous: Some(log_id_to_pb(previous)) })
         }
-        Err(StreamAppendError::HigherVote(vote)) => Outcome::HigherVote(vote_to_pb(vote)),
+        Err(AppendError::HigherVote(vote)) => Outcome::HigherVote(vote_to_pb(vote)),
     };
     pb::AppendReply { outcome: Some(outcome) }
 }
@@ -83,9 +84,9 @@ pub(super) fn append_result_from_pb(
                 .previous
                 .as_ref()
                 .ok_or(MalformedMessage("a conflict without a log id"))?;
-            Ok(Err(StreamAppendError::Conflict(log_id_from_pb(previous))))
+            Ok(Err(AppendError::Conflict { log_id: log_id_from_pb(previous), hint: None }))
         }
-        Outcome::HigherVote(vote) => Ok(Err(StreamAppendError::HigherVote(vote_from_pb(vote)))),
+        Outcome::HigherVote(vote) => Ok(Err(AppendError::HigherVote(vote_from_pb(vote)))),
     }
 }
 
@@ -96,20 +97,21 @@ pub(super) fn vote_request_to_pb(
     pb::VoteRequest {
         vote: Some(vote_to_pb(&request.vote)),
         last_log_id: request.last_log_id.as_ref().map(log_id_to_pb),
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer: request.leadership_transfer_from.is_some(),
         pre_vote,
         early: false,
     }
 }
 
+/// The message does not say who has transferred its leadership. That was the leader of the term before the candidate's, so the transfer counts
+/// only if this node's `own_vote` is from that term.
 pub(super) fn vote_request_from_pb(
     request: &pb::VoteRequest,
+    own_vote: Option<Vote>,
 ) -> Result<VoteRequest<TypeConfig>, MalformedMessage> {
-    Ok(VoteRequest {
-        vote: some_vote(request.vote.as_ref())?,
-        last_log_id: request.last_log_id.as_ref().map(log_id_from_pb),
-        leadership_transfer: request.leadership_transfer,
-    })
+    let vote = some_vote(request.vote.as_ref())?;
+    let last_log_id = request.last_log_id.as_ref().map(log_id_from_pb);
+    Ok(vote_request(vote, last_log_id, own_vote.filter(|_| request.leadership_transfer)))
 }
 
 pub(super) fn vote_reply_to_pb(reply: &VoteResponse<TypeConfig>) -> pb::VoteReply {
@@ -231,12 +233,25 @@ mod tests {
         let results: [AppendResult; 4] = [
             Ok(None),
             Ok(Some(log_id(4))),
-            Err(StreamAppendError::Conflict(log_id(5))),
-            Err(StreamAppendError::HigherVote(Vote::new(9, 2))),
+            Err(AppendError::Conflict { log_id: log_id(5), hint: None }),
+            Err(AppendError::HigherVote(Vote::new(9, 2))),
         ];
         for result in results {
             assert_eq!(append_result_from_pb(&append_result_to_pb(&result)).unwrap(), result);
         }
+    }
+
+    #[test]
+    fn a_transfer_overrides_only_the_lease_of_the_leader_that_began_it() {
+        let leader = Some(Vote::new_committed(3, 1));
+        let arrives_as = |from, own_vote| {
+            let message = vote_request_to_pb(&vote_request(Vote::new(4, 2), None, from), false);
+            vote_request_from_pb(&message, own_vote).unwrap().leadership_transfer_from
+        };
+
+        assert_eq!(arrives_as(leader, leader), leader);
+        assert_eq!(arrives_as(None, leader), None);
+        assert_eq!(arrives_as(leader, Some(Vote::new_committed(4, 1))), None);
     }
 
     #[test]

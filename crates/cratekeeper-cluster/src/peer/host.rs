@@ -1,7 +1,6 @@
 //! What the peer service needs from the node it serves. A node listens before it is in a cluster, so most of this is set later.
 
 use std::path::PathBuf;
-use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -192,8 +191,8 @@ pub(crate) struct PeerHost {
     pub(crate) joined: OnceLock<MemberState>,
     /// Held while a snapshot is received.
     pub(crate) receiving: Arc<Mutex<()>>,
-    /// The term for which a leader has last chosen this node as its successor, or 0.
-    pub(crate) successor_term: AtomicU64,
+    /// The leader that has last chosen this node as its successor.
+    pub(crate) predecessor: parking_lot::Mutex<Option<Vote>>,
 }
 
 impl PeerHost {

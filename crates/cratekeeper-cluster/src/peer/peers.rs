@@ -16,12 +16,12 @@ use crate::contact::{Patience, TICK};
 /// A node that does not show a write after this time is late.
 const LATE_AFTER: Duration = Duration::from_millis(100);
 /// Minimum time between two attempts to reach a lost follower.
-pub(super) const RECONNECT_INTERVAL: Duration = Duration::from_millis(150);
+const RECONNECT_INTERVAL: Duration = Duration::from_millis(150);
+/// The same if the follower has answered on its last stream.
+const REOPEN_INTERVAL: Duration = Duration::from_millis(10);
 /// How long Raft does not learn that a follower lacks entries that it has applied. Otherwise, it could send them again before a heartbeat shows
 /// the follower that its data is an older copy. After a power cut, the last entries can be missing without that.
 const LACKING_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a new stream waits for the first request if the follower has answered on the one before.
-const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_millis(10);
 
 /// A write that a peer did not show in time. Heartbeats say so, and from `until` on, writes no longer wait for the peer.
 #[derive(Debug, Clone, Copy)]
@@ -95,12 +95,16 @@ impl Peers {
         table.connections += 1;
         let connection = table.connections;
         let peer = table.peers.entry(node).or_default();
-        let first_request_timeout =
-            if peer.is_silent { RECONNECT_INTERVAL } else { FIRST_REQUEST_TIMEOUT };
         peer.connection = Some(connection);
         peer.is_silent = true;
         peer.about = None;
-        Connection { peers: self.clone(), node, connection, first_request_timeout }
+        Connection { peers: self.clone(), node, connection }
+    }
+
+    /// How long Raft pauses after an append stream to `node` has failed.
+    pub(super) fn reconnect_interval(&self, node: u64) -> Duration {
+        let is_silent = self.table.lock().peers.get(&node).is_none_or(|peer| peer.is_silent);
+        if is_silent { RECONNECT_INTERVAL } else { REOPEN_INTERVAL }
     }
 
     pub(crate) fn get(&self, node: u64) -> Option<PeerReport> {
@@ -328,7 +332,6 @@ pub(crate) struct Connection {
     peers: Arc<Peers>,
     node: u64,
     connection: u64,
-    pub(super) first_request_timeout: Duration,
 }
 
 impl Connection {

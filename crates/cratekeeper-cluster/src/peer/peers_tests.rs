@@ -263,3 +263,13 @@ async fn raft_learns_late_that_a_follower_lacks_applied_entries() {
         sleep(Duration::from_secs(5)).await;
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn raft_pauses_longer_before_it_reconnects_to_a_silent_follower() {
+    let peers = Peers::new(Patience::new(Duration::from_millis(150)));
+    peers.connect(2).report(AppliedReport::default());
+    assert_eq!(peers.reconnect_interval(2), Duration::from_millis(10));
+
+    drop(peers.connect(2));
+    assert_eq!(peers.reconnect_interval(2), Duration::from_millis(150));
+}

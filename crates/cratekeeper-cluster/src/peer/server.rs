@@ -13,7 +13,7 @@ use cratekeeper_wire::pb::peer::admission_server::AdmissionServer;
 use cratekeeper_wire::pb::peer::peer_server::{Peer, PeerServer};
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use openraft::raft::StreamAppendResult;
+use openraft::raft::AppendResult;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Interval, MissedTickBehavior, interval};
 use tokio_stream::wrappers::ReceiverStream;
@@ -237,7 +237,8 @@ impl Peer for PeerCalls {
         call: Request<pb::VoteRequest>,
     ) -> Result<Response<pb::VoteReply>, Status> {
         let joined = self.host.joined()?;
-        let request = vote_request_from_pb(call.get_ref()).map_err(malformed)?;
+        let request =
+            vote_request_from_pb(call.get_ref(), joined.newest_vote.get()).map_err(malformed)?;
         let Caller { node, member } = caller(&call)?;
         // A removed node may not know of its removal, so this reply informs it. The candidate asks for the term after its own.
         if !member && joined.leads_since(request.vote.leader_id.term.saturating_sub(1)) {
@@ -262,8 +263,7 @@ impl Peer for PeerCalls {
         let request = transfer_from_pb(call.get_ref()).map_err(malformed)?;
         let joined = self.host.joined()?;
         if *request.to_node_id() == joined.identity.node {
-            let term = request.from_leader().leader_id.term + 1;
-            self.host.successor_term.store(term, Ordering::Relaxed);
+            *self.host.predecessor.lock() = Some(*request.from_leader());
         }
 
         let reply = joined.raft.handle_transfer_leader(request).await;
@@ -433,7 +433,7 @@ impl Peer for PeerCalls {
     }
 }
 
-type AppendResults = BoxStream<'static, StreamAppendResult<TypeConfig>>;
+type AppendResults = BoxStream<'static, AppendResult<TypeConfig>>;
 
 /// Raft's results for the requests. They end with the requests, after a refusal, when the disk is almost full, or when Raft has stopped.
 fn append_results(
@@ -594,7 +594,7 @@ mod tests {
             stopping: CancellationToken::new(),
             joined: OnceLock::new(),
             receiving: Arc::default(),
-            successor_term: 0.into(),
+            predecessor: None.into(),
         });
         let serving = tokio::spawn(bound.serve(host.clone(), None));
 

@@ -1,12 +1,12 @@
-//! Votes and heartbeats between nodes whose disks are slow. Raft answers both only after its next sync, but gives up on the answers of
-//! others after a fraction of a second.
+//! Votes and heartbeats between nodes whose disks are slow. Raft answers neither while it saves a vote or deletes entries, but waits for
+//! the answers of others only for a fraction of a second.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_wire::pb::peer as pb;
 use futures::FutureExt;
-use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 use tonic::Status;
@@ -125,12 +125,12 @@ impl PeerHost {
         })
     }
 
-    /// Passes a heartbeat to Raft. The answer only confirms that this node has voted for no later leader, so it need not wait for the
-    /// entries that are being synced.
+    /// Passes a heartbeat to Raft. The answer only confirms that this node has voted for no later leader, so it need not wait until
+    /// Raft has saved its vote for this one.
     pub(super) async fn answer_heartbeat(
         self: &Arc<PeerHost>,
         request: AppendEntriesRequest<TypeConfig>,
-    ) -> Result<StreamAppendResult<TypeConfig>, Status> {
+    ) -> Result<AppendResult<TypeConfig>, Status> {
         let (vote, previous) = (request.vote, request.prev_log_id);
         let is_empty = request.entries.is_empty();
         let mut appending = self.clone().append(request).boxed();
@@ -149,15 +149,13 @@ impl PeerHost {
     async fn append(
         self: Arc<PeerHost>,
         request: AppendEntriesRequest<TypeConfig>,
-    ) -> Result<StreamAppendResult<TypeConfig>, Status> {
+    ) -> Result<AppendResult<TypeConfig>, Status> {
         let joined = self.joined()?;
         let previous = request.prev_log_id;
-        let last = request.entries.last().map(|it| it.log_id).or(previous);
-        let reply = joined.raft.append_entries(request).await;
-        let result = reply.map_err(stopped)?.into_stream_result(previous, last);
+        let result = joined.raft.append_entries(request).await.map_err(stopped)?;
 
         // A heartbeat names the last entry that this node has acknowledged to the leader. Raft assumes that it is still here.
-        if let (Err(StreamAppendError::Conflict(_)), Some(entry)) = (&result, previous) {
+        if let (Err(AppendError::Conflict { .. }), Some(entry)) = (&result, previous) {
             joined.requests.lacks(entry);
             return Err(stopped("it lacks entries that it has acknowledged"));
         }

@@ -155,7 +155,7 @@ async fn serve(tls: Option<Arc<PeerCertificates>>) -> Served {
         stopping: stopping.clone(),
         joined: OnceLock::new(),
         receiving: Arc::default(),
-        successor_term: 0.into(),
+        predecessor: None.into(),
     };
     tokio::spawn(bound.serve(Arc::new(host), tls));
     Served { address, stopping }

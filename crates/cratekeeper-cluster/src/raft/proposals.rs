@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::{FutureExt, StreamExt};
 use openraft::base::BoxStream;
 use openraft::errors::Fatal;
-use openraft::raft::WriteResult;
+use openraft::raft::{WriteOption, WriteResult};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
@@ -58,7 +58,7 @@ async fn take_groups(raft: Raft, mut waiting: mpsc::UnboundedReceiver<Waiting>) 
         if proposals.is_empty() {
             continue;
         }
-        let Ok(results) = raft.client_write_many(proposals).await else {
+        let Ok(results) = raft.client_write_many(proposals, WriteOption::default()).await else {
             continue;
         };
         let mut answering = answer(results, callers).boxed();
