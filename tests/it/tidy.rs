@@ -164,7 +164,7 @@ const CLUSTER_LAYERS: Layers = Layers {
         "delays raft_types",
         "api net",
         "disk_condition",
-        "certificates clock contact disk_space identity",
+        "certificates clock disk_space identity read_lease",
         "running_time simulated_calls simulated_disk",
     ],
     upward: &[],

@@ -143,7 +143,7 @@ pub struct NodeOptions {
     pub restore: Option<Restore>,
     pub settings: Settings,
     pub raft: RaftOptions,
-    /// After this time without contact with a majority, a node no longer knows which tokens are valid; see `Cluster::knows_tokens`.
+    /// After this time without contact with a quorum, a node no longer knows which tokens are valid; see `Cluster::knows_tokens`.
     pub token_trust: Duration,
     /// How long a delay can extend the wait for a token or a barrier; see `Cluster::delay`.
     pub request_timeout: Duration,

@@ -9,18 +9,18 @@ use tokio::time::Instant;
 
 /// Clocks that differ by less count as equal. Reports from other nodes can be late by a few seconds.
 pub(crate) const TOLERANCE: Duration = Duration::from_secs(10);
-/// A node that has not learned the time of a majority for this long uses its own clock.
+/// A node that has not learned the time of a quorum for this long uses its own clock.
 const AGREED_FOR: Duration = Duration::from_secs(60);
 
 pub(crate) fn differ(one_ms: u64, other_ms: u64) -> bool {
     millis(TOLERANCE) < one_ms.abs_diff(other_ms)
 }
 
-/// The time of a majority, as this node last learned it. It advances with the monotonic clock.
+/// The time of a quorum, as this node last learned it. It advances with the monotonic clock.
 #[derive(Debug, Default)]
-pub(crate) struct MajorityClock(Mutex<Option<(u64, Instant)>>);
+pub(crate) struct QuorumClock(Mutex<Option<(u64, Instant)>>);
 
-impl MajorityClock {
+impl QuorumClock {
     pub(crate) fn set(&self, time_ms: Option<u64>) {
         *self.0.lock() = time_ms.map(|time_ms| (time_ms, Instant::now()));
     }
@@ -31,7 +31,7 @@ impl MajorityClock {
         (age < AGREED_FOR).then(|| time_ms.saturating_add(millis(age)))
     }
 
-    /// Returns the time of this node, unless it differs from that of a majority.
+    /// Returns the time of this node, unless it differs from that of a quorum.
     pub(crate) fn now_ms(&self) -> u64 {
         let own_ms = now_ms();
         let other = self.agreed_ms().filter(|agreed| differ(own_ms, *agreed));
@@ -63,7 +63,7 @@ impl Clocks {
         Some(time_ms.map_or(own_ms, |time_ms| time_ms.saturating_add(millis(at.elapsed()))))
     }
 
-    /// Returns the latest time that a majority of the voters has reached. A clock that is wrong cannot change it. `None` until a majority
+    /// Returns the latest time that a quorum of the voters has reached. A clock that is wrong cannot change it. `None` until a quorum
     /// has reported. `own_ms` is the clock of this node, `me`.
     pub(crate) fn agreed(&self, me: u64, own_ms: u64, voters: &BTreeSet<u64>) -> Option<u64> {
         let clock = |voter: &u64| {
@@ -96,13 +96,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn one_wrong_clock_never_changes_the_time_of_a_majority() {
+    async fn one_wrong_clock_never_changes_the_time_of_a_quorum() {
         for wrong in [0, NOW - 60_000, NOW + 60_000, u64::MAX] {
             assert_eq!(agreed(wrong, &[Some(NOW), Some(NOW)], 3), Some(NOW));
             assert_eq!(agreed(NOW, &[Some(wrong), Some(NOW)], 3), Some(NOW));
         }
         assert_eq!(agreed(NOW, &[], 1), Some(NOW), "a single node is right");
-        // Without a majority that agrees, no event is dated in the future.
+        // Without a quorum that agrees, no event is dated in the future.
         assert_eq!(agreed(NOW + 60_000, &[Some(NOW)], 3), Some(NOW));
         assert_eq!(agreed(NOW, &[Some(NOW + 60_000)], 2), Some(NOW));
         assert_eq!(agreed(NOW, &[], 3), None, "no quorum has reported yet");

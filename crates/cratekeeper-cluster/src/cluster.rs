@@ -81,9 +81,9 @@ impl Cluster {
         self.node.dry_run(request, deadline).boxed()
     }
 
-    /// Whether this node may answer from its own data. If not, call `wait_current` first.
+    /// Whether the read lease lets this node answer from its own data. If not, call `wait_current` first.
     pub fn is_current(&self) -> bool {
-        self.node.contact().is_current()
+        self.node.lease().permits_reads()
     }
 
     /// Returns when this node has everything that was acknowledged before the call, or when no leader has answered for 1.6 seconds. Fails
@@ -99,9 +99,9 @@ impl Cluster {
         self.node.delay()
     }
 
-    /// Whether a majority has confirmed the state of this node in the last seconds. False while the node catches up after its start.
-    pub fn has_majority(&self) -> bool {
-        self.node.health().has_majority()
+    /// Whether a quorum has confirmed the state of this node in the last seconds. False while the node catches up after its start.
+    pub fn has_quorum(&self) -> bool {
+        self.node.health().has_quorum()
     }
 
     /// Whether the disk has enough free space. Without it, a node accepts no changes, and no uploads that belong to a change.
@@ -113,7 +113,7 @@ impl Cluster {
         self.node.readiness()
     }
 
-    /// Like `readiness`, but `write_ready` is only true if a majority confirms the leader now. This takes at most a second.
+    /// Like `readiness`, but `write_ready` is only true if a quorum confirms the leader now. This takes at most a second.
     pub fn readiness_for_writes(&self) -> BoxFuture<'_, Readiness> {
         self.node.readiness_for_writes().boxed()
     }
@@ -125,8 +125,8 @@ impl Cluster {
     }
 
     /// When this succeeds, clients of all nodes see what this leader has applied. Fails on other nodes.
-    pub fn shown_everywhere(&self, deadline: Instant) -> BoxFuture<'_, Result<(), ExecuteError>> {
-        self.node.show_applied(deadline).boxed()
+    pub fn wait_visible(&self, deadline: Instant) -> BoxFuture<'_, Result<(), ExecuteError>> {
+        self.node.wait_applied_visible(deadline).boxed()
     }
 
     /// Checks that the Raft core is running and the storage answers. The quorum, the leader and other nodes do not matter.
@@ -139,7 +139,7 @@ impl Cluster {
         self.node.gauges().boxed()
     }
 
-    /// The time by which this node decides, in milliseconds since the Unix epoch. It is that of a majority, unless this node has had no
+    /// The time by which this node decides, in milliseconds since the Unix epoch. It is that of a quorum, unless this node has had no
     /// leader for a minute.
     pub fn time_ms(&self) -> u64 {
         self.node.decision_time_ms()
@@ -150,7 +150,7 @@ impl Cluster {
         self.node.agreed_time_ms()
     }
 
-    /// The time by which the leader deletes data, because it is old enough. `None` on other nodes, and until a majority has reported its
+    /// The time by which the leader deletes data, because it is old enough. `None` on other nodes, and until a quorum has reported its
     /// clocks. It is never earlier than the newest event: otherwise, everything would look old after a clock that was behind is corrected.
     pub fn deletion_time_ms(&self) -> Option<u64> {
         self.node.deletion_time_ms()
@@ -197,7 +197,7 @@ impl Cluster {
         }
     }
 
-    /// For lists, which could be incomplete before. After the loss of a majority, no node has a longer one.
+    /// For lists, which could be incomplete before. After the loss of a quorum, no node has a longer one.
     pub fn must_have_caught_up(&self) -> Result<(), ReadError> {
         if self.node.health().has_caught_up() || self.node.is_left_behind() {
             Ok(())

@@ -491,7 +491,7 @@ async fn a_node_without_a_certificate_cannot_join() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_accepts_tokens_only_while_it_reaches_a_majority() {
+async fn a_node_accepts_tokens_only_while_it_reaches_a_quorum() {
     let place = Place::for_nodes(3);
     let mut nodes = Vec::new();
     for node in 0..3 {

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
 use crate::api::Delay;
-use crate::contact::TICK;
+use crate::read_lease::TICK;
 
 /// A delay is over after this time without a sign of it. That is enough to ask the leader.
 const OVER_AFTER: Duration = Duration::from_millis(1500);
@@ -35,7 +35,7 @@ struct History {
     quiet_until: Instant,
     /// Only the first pause since a leader was last heard begins a time without elections. Otherwise, a busy machine would never hold an election.
     has_paused: bool,
-    /// When a majority last confirmed this node. `None` during an outage.
+    /// When a quorum last confirmed this node. `None` during an outage.
     progressed: Option<Instant>,
     /// When this node last waited for its own disk.
     waited: Option<Instant>,
@@ -90,12 +90,12 @@ impl Delays {
         self.with_history(|history| history.note(cause));
     }
 
-    /// Records a heartbeat of a leader with a majority.
+    /// Records a heartbeat of a leader with a quorum.
     pub(crate) fn note_leader(&self) {
         self.with_history(|history| history.has_paused = false);
     }
 
-    /// Records that a majority has confirmed this node, however slowly.
+    /// Records that a quorum has confirmed this node, however slowly.
     pub(crate) fn note_progress(&self) {
         self.with_history(|history| {
             history.has_paused = false;
@@ -157,8 +157,8 @@ impl Delays {
         self.with_history(|history| history.quiet_until <= Instant::now())
     }
 
-    /// A leader without a majority must pause its heartbeats. Otherwise, the followers that it still reaches would never vote for another
-    /// node. `unanswered`: time since a majority has answered, if it ever has. openraft can do the same, but it counts standstills, too.
+    /// A leader without a quorum must pause its heartbeats. Otherwise, the followers that it still reaches would never vote for another
+    /// node. `unanswered`: time since a quorum has answered, if it ever has. openraft can do the same, but it counts standstills, too.
     pub(crate) fn allows_heartbeat(&self, unanswered: Option<Duration>) -> bool {
         let running = self.with_history(|history| history.running_since.elapsed());
         let unanswered = unanswered.map_or(running, |unanswered| unanswered.min(running));
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_leader_without_a_majority_lets_leases_expire() {
+    async fn a_leader_without_a_quorum_lets_leases_expire() {
         let delays = Delays::default();
         advance(10 * SECOND).await;
 

@@ -59,7 +59,7 @@ impl DiskCondition {
         }
     }
 
-    /// True if a voter with this disk cannot help to form a majority for changes.
+    /// True if a voter with this disk cannot help to form a quorum for changes.
     pub fn rejects_entries(self) -> bool {
         matches!(self, DiskCondition::Full | DiskCondition::Stalled)
     }

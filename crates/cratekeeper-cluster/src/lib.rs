@@ -12,9 +12,6 @@ mod clock;
 mod cluster;
 #[cfg(test)]
 mod cluster_tests;
-mod contact;
-#[cfg(test)]
-mod contact_tests;
 mod delays;
 mod disk_condition;
 mod disk_space;
@@ -28,6 +25,9 @@ mod node_file;
 mod peer;
 mod raft;
 mod raft_types;
+mod read_lease;
+#[cfg(test)]
+mod read_lease_tests;
 #[cfg(test)]
 mod restore_tests;
 mod running_time;

@@ -10,10 +10,10 @@ pub(crate) async fn peek(stream: &mut TcpStream, buffer: &mut [u8]) -> std::io::
     stream.peek(buffer).await
 }
 
-/// Connects through the simulated network. `patience` limits only the time to connect. `entries`: see `Callee`.
+/// Connects through the simulated network. `timeout` limits only the time to connect. `entries`: see `Callee`.
 #[cfg(feature = "simulation")]
 pub(crate) fn connector(
-    patience: std::time::Duration,
+    timeout: std::time::Duration,
     entries: bool,
 ) -> impl tower::Service<
     tonic::codegen::http::Uri,
@@ -26,7 +26,7 @@ pub(crate) fn connector(
     tower::service_fn(move |uri: tonic::codegen::http::Uri| async move {
         let callee = crate::simulated_calls::Callee::new(uri.host().unwrap_or_default(), entries);
         let connecting = callee.connect(uri.port_u16().unwrap_or(80));
-        let connection = tokio::time::timeout(patience, connecting).await??;
+        let connection = tokio::time::timeout(timeout, connecting).await??;
         Ok(hyper_util::rt::TokioIo::new(connection))
     })
 }

@@ -64,7 +64,6 @@ use crate::api::{
     Delay, DownloadersReader, DownloadsReader, Failure, NodeOptions, RaftOptions, StartError,
 };
 use crate::clock::millis;
-use crate::contact::Contact;
 use crate::disk_condition::DiskCondition;
 use crate::identity::Identity;
 use crate::node::attended_log::AttendedLog;
@@ -81,6 +80,7 @@ use crate::raft::log_store::LogStore;
 use crate::raft::proposals::Proposals;
 use crate::raft::state_machine::StateMachine;
 use crate::raft_types;
+use crate::read_lease::ReadLease;
 use crate::snapshot::Snapshots;
 use crate::store::FirstCorruption;
 use crate::store::{State, background_error};
@@ -115,7 +115,7 @@ pub(crate) struct Node {
     downloaders_reader: Mutex<Option<DownloadersReader>>,
     /// When the removal of this node from its cluster must be over.
     leaving_until: Mutex<Option<Instant>>,
-    /// Set while this node has no contact with a majority.
+    /// Set while this node has no contact with a quorum.
     missing_voters: Mutex<Option<Arc<MissingVoters>>>,
     failure: watch::Sender<Option<Failure>>,
     stopping: CancellationToken,
@@ -159,8 +159,8 @@ impl Node {
         &self.health
     }
 
-    pub(crate) fn contact(&self) -> &Contact {
-        &self.host.contact
+    pub(crate) fn lease(&self) -> &ReadLease {
+        &self.host.lease
     }
 
     /// See `Cluster::delay`.
@@ -192,7 +192,7 @@ impl Node {
             .map_err(|error| while_starting(data_dir, "open the snapshots", error))?;
         let snapshots = Arc::new(snapshots);
         self.check_what_the_log_needs(&log, &snapshots)?;
-        let peers = Peers::new(self.host.contact.patience);
+        let peers = Peers::new(self.host.lease.timeouts);
         let (dialer, delays) = (self.dialer.clone(), self.host.delays.clone());
         let network = PeerNetwork::new(dialer, identity.clone(), peers.clone(), delays.clone())
             .with_snapshot_rate(self.options.snapshot_bytes_per_second);

@@ -257,7 +257,7 @@ impl Downloads {
         let mut was_behind = false;
         loop {
             // Before a node belongs to a cluster, its store may be that of another one.
-            let may_share = cluster.has_majority() && all_nodes_count(cluster);
+            let may_share = cluster.has_quorum() && all_nodes_count(cluster);
             let time = self.learn_time(cluster);
             let Some(now) = time.filter(|now| may_share && schedule.is_due(*now)) else {
                 sleep(TICK).await;

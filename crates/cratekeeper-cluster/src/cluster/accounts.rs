@@ -17,7 +17,7 @@ impl Cluster {
         self.node.health().knows_tokens_now()
     }
 
-    /// Whether this node knows which tokens were revoked. It does not know if it had no contact with a majority for longer than
+    /// Whether this node knows which tokens were revoked. It does not know if it had no contact with a quorum for longer than
     /// `NodeOptions::token_trust`. In that case, this waits for contact until `deadline`. Changes do not need this check, because the
     /// leader validates their tokens.
     pub fn knows_tokens(&self, deadline: Instant) -> BoxFuture<'_, bool> {

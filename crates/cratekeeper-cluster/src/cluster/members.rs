@@ -18,7 +18,7 @@ impl Cluster {
         self.node.status().boxed()
     }
 
-    /// Why this node has no contact with a majority, as a message for the operator. `None` while it has, and in the first seconds without.
+    /// Why this node has no contact with a quorum, as a message for the operator. `None` while it has, and in the first seconds without.
     pub fn missing_voters(&self) -> Option<String> {
         self.node.missing_voters().map(|missing| missing.to_string())
     }
@@ -35,7 +35,7 @@ impl Cluster {
     }
 
     /// Permanently removes a node, even one that is down. Its id is never used again. Refused if the remaining nodes would have no
-    /// majority. A running node first gets time to release its clients; see `removal_notices`.
+    /// quorum. A running node first gets time to release its clients; see `removal_notices`.
     pub fn remove<'a>(
         &'a self,
         by: &'a Actor,
@@ -86,7 +86,7 @@ impl Cluster {
         self.node.member().is_none_or(|member| member.members().len() < 2)
     }
 
-    /// Returns when the other voters have a majority without this node, or if they can never have one. The error describes what was missing
+    /// Returns when the other voters have a quorum without this node, or if they can never have one. The error describes what was missing
     /// at `deadline`.
     pub fn wait_dispensable(&self, deadline: Instant) -> BoxFuture<'_, Result<(), String>> {
         self.node.wait_dispensable(deadline).boxed()

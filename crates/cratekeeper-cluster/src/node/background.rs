@@ -35,8 +35,8 @@ const COMPARE_INTERVAL: Duration = Duration::from_secs(10);
 pub(crate) fn start(node: &Arc<Node>) {
     node.keep_running("catch up", catch_up(node.clone()));
     node.keep_running("confirm", quorum_contact::confirm(node.clone()));
-    node.keep_running("watch contact", quorum_contact::watch_contact(node.clone()));
-    node.keep_running("keep asking", quorum_contact::keep_asking(node.clone()));
+    node.keep_running("watch contact", quorum_contact::watch_lease(node.clone()));
+    node.keep_running("keep asking", quorum_contact::maintain_lease(node.clone()));
     node.keep_running("watch the disk", disk_watch::watch_room(node.clone()));
     node.keep_running("give way", disk_watch::give_way(node.clone()));
     node.keep_running("report", report(node.clone()));
@@ -73,15 +73,15 @@ impl Node {
     }
 }
 
-/// Runs until this node has applied everything acknowledged so far, and writes wait for it. Before that, it cannot know that a crate does
+/// Runs until this node has applied everything acknowledged so far, and holds a read lease. Before that, it cannot know that a crate does
 /// not exist.
 pub(crate) async fn catch_up(node: Arc<Node>) {
     while !node.stopping.is_cancelled() {
         let asked = Instant::now();
         let deadline = asked + CATCH_UP_TIMEOUT;
-        // With the second answer, the leader has begun to wait for this node, unless it applies changes too slowly.
-        if node.contact().wait_confirmed(deadline).await
-            && node.contact().wait_confirmed(deadline).await
+        // With the second answer, this node gets a read lease, unless it applies changes too slowly.
+        if node.lease().wait_read_index(deadline).await
+            && node.lease().wait_read_index(deadline).await
             && node.compare_history().await
             // A founder is a member of its own cluster before the founding is in the history.
             && node.feature_level().is_ok_and(|level| level > 0)

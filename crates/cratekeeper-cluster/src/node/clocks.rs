@@ -1,5 +1,5 @@
 //! The time of decisions and events. Events keep their time forever, and later ones are never earlier. So a single jump of the leader's clock
-//! would date all events wrong for as long as the jump was. The leader uses the time of a majority instead, and warns.
+//! would date all events wrong for as long as the jump was. The leader uses the time of a quorum instead, and warns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::peer::CallError;
 const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 
 impl JoinedNode {
-    /// The time of a majority if this node's clock differs from it. `None` while this node knows too few clocks.
+    /// The time of a quorum if this node's clock differs from it. `None` while this node knows too few clocks.
     fn time_ms(&self) -> Option<u64> {
         let own = now_ms();
         let clocks = &self.peers.clocks;
@@ -22,7 +22,7 @@ impl JoinedNode {
         Some(if differ(own, agreed) { agreed } else { own })
     }
 
-    /// The time for new events. A new leader first waits until a majority has reported its clocks. That costs nothing, because the same
+    /// The time for new events. A new leader first waits until a quorum has reported its clocks. That costs nothing, because the same
     /// nodes must then acknowledge the events.
     pub(crate) async fn event_time_ms(
         &self,
@@ -60,13 +60,13 @@ impl Node {
         }
     }
 
-    /// On the leader, passes the time of a majority to its heartbeats and its own state.
+    /// On the leader, passes the time of a quorum to its heartbeats and its own state.
     pub(crate) fn share_time(&self) {
         if let Some(leader) = self.member().filter(|member| member.leads())
             && let Some(time_ms) = leader.time_ms()
         {
             leader.peers.announced.set(Some(time_ms));
-            // A single voter is its own majority, also right after its clock was corrected.
+            // A single voter is its own quorum, also right after its clock was corrected.
             let has_others = leader.voters().len() > 1;
             self.state.clock.set(has_others.then_some(time_ms));
         }
@@ -79,7 +79,7 @@ impl Node {
         Some(leader.time_ms()?.max(newest_ms))
     }
 
-    /// Called on the leader. Warns about clocks that differ from those of a majority, and about a history that is ahead of them. `known`
+    /// Called on the leader. Warns about clocks that differ from those of a quorum, and about a history that is ahead of them. `known`
     /// contains the warnings that were logged before and still hold.
     pub(crate) fn compare_clocks(&self, known: &mut BTreeSet<String>) {
         let leader = self.member().filter(|member| member.leads());

@@ -34,7 +34,7 @@ impl Node {
 
         // Even if nothing was written now, the client relies on everything that the decision has read.
         let index = log_index.unwrap_or_else(|| self.state.applied());
-        member.show_everywhere(request, index, deadline).await?;
+        member.wait_visible(request, index, deadline).await?;
         if log_index.is_some() {
             point!("visible-everywhere");
         }
@@ -86,7 +86,7 @@ impl Node {
         Err(ExecuteError::Busy.into())
     }
 
-    /// Checks that this node leads, and that it and a majority have free space.
+    /// Checks that this node leads, and that it and a quorum have free space.
     fn check_can_write(
         &self,
         member: &JoinedNode,
@@ -95,7 +95,7 @@ impl Node {
         if !member.raft.is_leader() {
             return Err(CallError::NotLeader(member.leader()));
         }
-        if self.health.room() >= room_for(&request.command) && !self.is_majority_full(member) {
+        if self.health.room() >= room_for(&request.command) && !self.is_quorum_full(member) {
             return Ok(());
         }
 

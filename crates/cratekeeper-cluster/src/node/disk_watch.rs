@@ -23,7 +23,7 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Node {
     /// Called on the leader. True if too few voters have space for log entries, whoever leads.
-    pub(crate) fn is_majority_full(&self, member: &JoinedNode) -> bool {
+    pub(crate) fn is_quorum_full(&self, member: &JoinedNode) -> bool {
         let is_full = |voter: u64| {
             if voter == member.identity.node {
                 return self.health.room() == Room::Full;
@@ -38,7 +38,7 @@ impl Node {
     pub(crate) fn could_hand_over(&self, member: &JoinedNode) -> bool {
         let (me, disk) = (member.identity.node, self.health.disk());
         let others = member.voters().into_iter().filter(|voter| *voter != me);
-        !self.is_majority_full(member)
+        !self.is_quorum_full(member)
             && others.filter_map(|voter| member.peers.get(voter)).any(|peer| {
                 peer.connected && peer.report.ready && peer.report.disk.can_replace(disk)
             })

@@ -1,4 +1,4 @@
-//! Prepares a node to stop: waits until the others have a majority without it, and transfers the leadership to one of them.
+//! Prepares a node to stop: waits until the others have a quorum without it, and transfers the leadership to one of them.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -37,9 +37,9 @@ impl Node {
             return Ok(());
         };
         let (me, voters) = (member.identity.node, member.voters());
-        let majority = voters.len() / 2 + 1;
+        let quorum = voters.len() / 2 + 1;
         // Waiting would not help here. A reader does not vote, and a cluster of one or two voters needs all of them.
-        if !voters.contains(&me) || voters.len() - 1 < majority {
+        if !voters.contains(&me) || voters.len() - 1 < quorum {
             return Ok(());
         }
         // With a short deadline, older reports must do.
@@ -48,9 +48,9 @@ impl Node {
         loop {
             let missing = match self.ask_status(member, since).await {
                 Some(status) => match fit_without(me, &status) {
-                    fit if majority <= fit => return Ok(()),
+                    fit if quorum <= fit => return Ok(()),
                     fit => format!(
-                        "without this node, only {fit} of {} voters are ready, but {majority} are required",
+                        "without this node, only {fit} of {} voters are ready, but {quorum} are required",
                         voters.len()
                     ),
                 },
@@ -234,7 +234,7 @@ impl JoinedNode {
     }
 }
 
-/// Counts the other voters that can form a majority without this node. If several nodes drain at the same time, the one with the lowest id
+/// Counts the other voters that can form a quorum without this node. If several nodes drain at the same time, the one with the lowest id
 /// stops first. It can count the others, because they wait for it.
 fn fit_without(me: u64, status: &ClusterStatus) -> usize {
     // If all disks are low on space, a restart with larger volumes must not wait.

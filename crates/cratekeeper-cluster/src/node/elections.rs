@@ -99,7 +99,7 @@ pub(crate) async fn heed_complaints(node: Arc<Node>) {
             () = node.stopping.cancelled() => return,
             () = sleep(COMPLAINTS_INTERVAL) => {}
         }
-        let Some(next) = member.best_of_complaining_majority() else {
+        let Some(next) = member.best_of_complaining_quorum() else {
             continue;
         };
         if last.permits(Instant::now()) {
@@ -117,9 +117,9 @@ pub(crate) async fn heed_complaints(node: Arc<Node>) {
 }
 
 impl JoinedNode {
-    /// Returns the most complete voter that cannot call this leader. The next leader has to find a majority without this node, so `None`
+    /// Returns the most complete voter that cannot call this leader. The next leader has to find a quorum without this node, so `None`
     /// unless those voters are one.
-    fn best_of_complaining_majority(&self) -> Option<u64> {
+    fn best_of_complaining_quorum(&self) -> Option<u64> {
         if !self.leads() {
             return None;
         }

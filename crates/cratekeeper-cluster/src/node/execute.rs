@@ -56,8 +56,8 @@ impl Node {
             match self.attempt(&request, since, deadline).await {
                 Attempt::Done(Ok(outcome)) => {
                     // The client must be able to read its own write from this node.
-                    let patience = self.host.contact.patience.of_writes();
-                    let visible = deadline.min(Instant::now() + patience);
+                    let write_wait = self.host.lease.timeouts.write_wait();
+                    let visible = deadline.min(Instant::now() + write_wait);
                     self.wait_sequence(outcome.sequence, visible)
                         .instrument(tracing::info_span!("wait until applied here"))
                         .await;

@@ -49,7 +49,7 @@ pub struct RaftGauges {
     pub purged: u64,
     /// Number of members in each role.
     pub members: Vec<(MemberRole, usize)>,
-    /// Time since a majority last confirmed this leader. Only set on a leader.
+    /// Time since a quorum last confirmed this leader. Only set on a leader.
     pub quorum_ack_age: Option<Duration>,
     /// Only filled on a leader.
     pub peers: Vec<PeerGauges>,

@@ -15,11 +15,11 @@ use crate::node::shared_store::StoreUse;
 /// A node that has to apply more log entries than this is not ready. It is ready again at `READY_AGAIN_LAG_ENTRIES`.
 const LAG_ENTRIES_MAX: u64 = 5_000;
 const READY_AGAIN_LAG_ENTRIES: u64 = 500;
-/// A node hears from a majority once a second, and after an election.
-const MAJORITY_LOST_AFTER: Duration = Duration::from_secs(5);
-/// Elections are much shorter, so a node without a majority for this long is cut off.
+/// A node hears from a quorum once a second, and after an election.
+const QUORUM_LOST_AFTER: Duration = Duration::from_secs(5);
+/// Elections are much shorter, so a node without a quorum for this long is cut off.
 const STRANDED_AFTER: Duration = Duration::from_secs(10);
-/// A process that was frozen notices within this time that it still belongs to the majority.
+/// A process that was frozen notices within this time that it still belongs to the quorum.
 const STRANDED_RECHECK_TIMEOUT: Duration = Duration::from_millis(1500);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -33,7 +33,7 @@ pub(crate) struct Health {
     room: watch::Sender<Room>,
     pub(crate) writes: PendingWrites,
     replaceable: AtomicBool,
-    /// When a majority last confirmed the state on this node.
+    /// When a quorum last confirmed the state on this node.
     confirmed: watch::Sender<Option<Instant>>,
     store: Mutex<StoreUse>,
     /// See `NodeOptions::token_trust`.
@@ -167,10 +167,10 @@ impl Health {
         self.confirmed.send_replace(Some(asked));
     }
 
-    /// True if a majority has confirmed the state on this node in the last seconds.
-    pub(crate) fn has_majority(&self) -> bool {
+    /// True if a quorum has confirmed the state on this node in the last seconds.
+    pub(crate) fn has_quorum(&self) -> bool {
         let confirmed = *self.confirmed.borrow();
-        confirmed.is_some_and(|confirmed| confirmed.elapsed() <= MAJORITY_LOST_AFTER)
+        confirmed.is_some_and(|confirmed| confirmed.elapsed() <= QUORUM_LOST_AFTER)
     }
 
     /// See `Cluster::knows_tokens`.
@@ -188,8 +188,8 @@ impl Health {
         confirmed.is_some_and(|confirmed| confirmed.elapsed() <= self.token_trust)
     }
 
-    /// True if this node has had no majority for so long that it is useless to hold a change. The client can then try another node
-    /// immediately. Always false until a majority has confirmed this node once.
+    /// True if this node has had no quorum for so long that it is useless to hold a change. The client can then try another node
+    /// immediately. Always false until a quorum has confirmed this node once.
     pub(crate) async fn is_stranded(&self, deadline: Instant) -> bool {
         let in_touch = |confirmed: &Option<Instant>| {
             confirmed.is_none_or(|confirmed| confirmed.elapsed() <= STRANDED_AFTER)
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn without_a_majority_a_node_first_distrusts_tokens_then_holds_no_changes() {
+    async fn without_a_quorum_a_node_first_distrusts_tokens_then_holds_no_changes() {
         let health = health();
         let soon = || Instant::now() + Duration::from_secs(1);
         assert!(!health.knows_tokens_now());
@@ -232,11 +232,11 @@ mod tests {
 
         health.note_confirmed(Instant::now());
         assert!(health.knows_tokens(soon()).await);
-        assert!(health.has_majority());
+        assert!(health.has_quorum());
 
         advance(Duration::from_secs(6)).await;
         assert!(!health.knows_tokens_now());
-        assert!(!health.has_majority());
+        assert!(!health.has_quorum());
         assert!(!health.is_stranded(soon()).await);
 
         advance(Duration::from_secs(5)).await;

@@ -28,12 +28,12 @@ pub(crate) enum Search {
 }
 
 impl Search {
-    /// `heard`: how long ago another member has heard a leader, if ever. `silence`: the same for this node. `patience`: time in which each
+    /// `heard`: how long ago another member has heard a leader, if ever. `silence`: the same for this node. `overdue_after`: time in which each
     /// node hears a living leader.
-    fn judge(heard: Option<Duration>, silence: Duration, patience: Duration) -> Search {
+    fn judge(heard: Option<Duration>, silence: Duration, overdue_after: Duration) -> Search {
         match heard {
-            Some(heard) if heard + patience <= silence => Search::Found,
-            Some(heard) if heard <= patience => Search::Unclear,
+            Some(heard) if heard + overdue_after <= silence => Search::Found,
+            Some(heard) if heard <= overdue_after => Search::Unclear,
             Some(_) | None => Search::NotFound,
         }
     }
@@ -108,15 +108,15 @@ impl JoinedNode {
         *named = Some(NamedLeader { leader, term, vote, at });
     }
 
-    /// Called while Raft leads here, with the time since it sent the last heartbeat that a majority has answered. Without this, an outdated
+    /// Called while Raft leads here, with the time since it sent the last heartbeat that a quorum has answered. Without this, an outdated
     /// answer could name the leader before, and this node would refuse to lead until the next election.
-    pub(crate) fn trust_majority(&self, age: Duration) {
+    pub(crate) fn trust_quorum(&self, age: Duration) {
         let mut named = self.named.lock();
         named.take_if(|named| age < named.at.elapsed());
     }
 
     /// Asks the other members who leads. See `Search::judge`.
-    pub(crate) async fn search_leader(&self, silence: Duration, patience: Duration) -> Search {
+    pub(crate) async fn search_leader(&self, silence: Duration, overdue_after: Duration) -> Search {
         let deadline = Instant::now() + SEARCH_TIMEOUT;
         let me = self.identity.node;
         // The leader known here is asked anyway. If it has died, an answer from it would only be waited for.
@@ -135,7 +135,7 @@ impl JoinedNode {
             let Some(sighting) = answer else { continue };
             let leader = sighting.leader.filter(|(leader, _)| *leader != me);
             let heard = sighting.heard.filter(|_| leader.is_some());
-            search = search.max(Search::judge(heard, silence, patience));
+            search = search.max(Search::judge(heard, silence, overdue_after));
             if let (Search::Found, Some(leader)) = (search, leader) {
                 self.name_leader(leader, sighting.term);
                 break;
@@ -152,8 +152,8 @@ mod tests {
     #[test]
     fn a_node_continues_alone_only_if_no_member_has_heard_more() {
         let judge = |heard: u64, silence: u64| {
-            let [heard, silence, patience] = [heard, silence, 250].map(Duration::from_millis);
-            Search::judge(Some(heard), silence, patience)
+            let [heard, silence, overdue_after] = [heard, silence, 250].map(Duration::from_millis);
+            Search::judge(Some(heard), silence, overdue_after)
         };
         // The leader lives, but does not reach this node.
         for heard in [0, 90, 180] {

@@ -202,7 +202,7 @@ impl Node {
         })
     }
 
-    /// Returns whether each set of voters has a majority that answers.
+    /// Returns whether each set of voters has a quorum that answers.
     fn answer_everywhere(&self, member: &JoinedNode, membership: &raft_types::Membership) -> bool {
         membership.get_joint_config().iter().all(|voters| {
             let answering = voters.iter().filter(|voter| self.answers(member, **voter));

@@ -1,4 +1,4 @@
-//! Finds out why this node has no contact with a majority, by asking at the address of each voter. If a majority has lost its data, only an
+//! Finds out why this node has no contact with a quorum, by asking at the address of each voter. If a quorum has lost its data, only an
 //! operator can help, and nothing else would say so.
 
 use std::fmt;
@@ -26,13 +26,13 @@ pub(crate) struct MissingVoters {
 }
 
 impl MissingVoters {
-    /// True if the voters that still have their data can never be a majority. Then nothing can be acknowledged that this node lacks.
-    fn is_majority_lost(&self) -> bool {
+    /// True if the voters that still have their data can never be a quorum. Then nothing can be acknowledged that this node lacks.
+    fn is_quorum_lost(&self) -> bool {
         self.voters - self.lost.len() <= self.voters / 2
     }
 
     /// False if enough voters answer. There may be an election then, for example.
-    fn is_majority_missing(&self) -> bool {
+    fn is_quorum_missing(&self) -> bool {
         self.voters - self.lost.len() - self.silent.len() <= self.voters / 2
     }
 }
@@ -51,7 +51,7 @@ impl fmt::Display for MissingVoters {
             let names = names(&self.silent);
             write!(f, "{separator}{silent} of {voters} voters do not answer: {names}")?;
         }
-        if self.is_majority_lost() {
+        if self.is_quorum_lost() {
             f.write_str(
                 ". If their data directories still exist, put them back. Otherwise, follow \"Disaster recovery\" in the documentation",
             )?;
@@ -67,10 +67,9 @@ pub(crate) async fn watch(node: Arc<Node>) {
             () = node.stopping.cancelled() => return,
             () = sleep(CHECK_INTERVAL) => {}
         }
-        let found =
-            if node.health.has_majority() { None } else { node.find_missing_voters().await };
-        // The majority may have returned in the meantime.
-        node.note_missing_voters(found.filter(|_| !node.health.has_majority()));
+        let found = if node.health.has_quorum() { None } else { node.find_missing_voters().await };
+        // The quorum may have returned in the meantime.
+        node.note_missing_voters(found.filter(|_| !node.health.has_quorum()));
         node.report();
     }
 }
@@ -101,7 +100,7 @@ impl Node {
                 Ok(_) | Err(_) => missing.silent.push(at.name),
             }
         }
-        missing.is_majority_missing().then_some(missing)
+        missing.is_quorum_missing().then_some(missing)
     }
 
     fn note_missing_voters(&self, found: Option<MissingVoters>) {
@@ -118,13 +117,13 @@ impl Node {
         self.missing_voters.lock().clone()
     }
 
-    /// True if a majority of the voters has lost its data, so that this node can never catch up. It then serves what it has.
-    pub(crate) fn is_majority_lost(&self) -> bool {
+    /// True if a quorum of the voters has lost its data, so that this node can never catch up. It then serves what it has.
+    pub(crate) fn is_quorum_lost(&self) -> bool {
         let missing = self.missing_voters.lock();
-        missing.as_ref().is_some_and(|it| it.is_majority_lost())
+        missing.as_ref().is_some_and(|it| it.is_quorum_lost())
     }
 
-    /// Called when a majority follows a leader again. From then on, this node may lack newer changes.
+    /// Called when a quorum follows a leader again. From then on, this node may lack newer changes.
     pub(crate) fn forget_missing_voters(&self) {
         *self.missing_voters.lock() = None;
     }
@@ -140,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn only_lost_data_means_that_a_majority_cannot_return() {
+    fn only_lost_data_means_that_a_quorum_cannot_return() {
         let cases = [
             (missing(3, &["b", "c"], &[]), true),
             (missing(3, &["b"], &["c"]), false),
@@ -150,7 +149,7 @@ mod tests {
             (missing(5, &["b", "c", "d"], &[]), true),
         ];
         for (missing, lost) in cases {
-            assert_eq!(missing.is_majority_lost(), lost, "{missing:?}");
+            assert_eq!(missing.is_quorum_lost(), lost, "{missing:?}");
         }
     }
 

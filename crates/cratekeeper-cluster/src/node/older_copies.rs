@@ -152,7 +152,7 @@ pub(crate) async fn keep_recording(node: Arc<Node>, mut recorder: Recorder) {
             () = node.stopping.cancelled() => return,
             () = sleep(wait) => {}
         }
-        let undisputed = seen.elapsed() < UNDISPUTED_FOR && node.health.has_majority();
+        let undisputed = seen.elapsed() < UNDISPUTED_FOR && node.health.has_quorum();
         let kept = if recorder.is_checked {
             node.update_record(member, &mut recorder, undisputed).await
         } else {

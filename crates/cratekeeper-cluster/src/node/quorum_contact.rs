@@ -1,5 +1,5 @@
-//! Asks the leader what this node must have. Once a second for `Health`, because a node without a majority still serves reads, but cannot
-//! know whether a token was revoked. And immediately when this node may lack acknowledged changes; see `Contact`.
+//! The tasks that drive the read lease; see `read_lease.rs`. They ask the leader for a read index whenever the lease needs one. They also ask
+//! once a second for `Health`, because a node without a quorum still serves reads, but cannot know whether a token was revoked.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,22 +8,22 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
 use crate::api::Delay;
-use crate::contact;
 use crate::node::gauges::age;
 use crate::node::leader::Search;
 use crate::node::visible::LEADER_APPLY_TIMEOUT;
 use crate::node::{JoinedNode, Node};
 use crate::peer::{Confirmation, NoQuorum};
+use crate::read_lease;
 
 const CONFIRM_INTERVAL: Duration = Duration::from_secs(1);
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(2);
 /// If heartbeats are rarer than this, a confirmation needs extra ones. Otherwise it would be late.
 const HEARTBEAT_MAX: Duration = Duration::from_millis(500);
-/// Minimum time between two questions. Requests that arrive in the meantime share the next one.
-const QUESTION_INTERVAL: Duration = Duration::from_millis(20);
+/// Minimum time between two requests for a read index. Reads that arrive in the meantime share the next one.
+const REQUEST_INTERVAL: Duration = Duration::from_millis(20);
 /// While no heartbeats arrive: pause between two searches for a leader.
 const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
-/// A healthy node applies what the leader names within this time.
+/// A healthy node applies a read index within this time.
 const APPLY_TIMEOUT: Duration = Duration::from_millis(100);
 
 pub(crate) async fn confirm(node: Arc<Node>) {
@@ -51,30 +51,30 @@ pub(crate) async fn confirm(node: Arc<Node>) {
     }
 }
 
-/// Notices when the process was frozen, and on the leader whether a majority still answers it. Followers hear its heartbeats.
-pub(crate) async fn watch_contact(node: Arc<Node>) {
-    let contact = &node.host.contact;
+/// Notices when the process was paused, and renews the leader's own lease while a quorum answers it.
+pub(crate) async fn watch_lease(node: Arc<Node>) {
+    let lease = &node.host.lease;
     let (mut was_behind, mut complained, mut was_unreached) = (false, false, false);
     while !node.stopping.is_cancelled() {
         if let Some(member) = node.member()
             && let Some(age) = member.quorum_age()
         {
-            member.trust_majority(age);
+            member.trust_quorum(age);
             member.begin_term(age);
             // An older answer was recorded before. Because of rounding, it could look like a new one.
-            if age <= contact.patience.gap() {
-                contact.hear(age);
+            if age <= lease.timeouts.lease() {
+                lease.on_heartbeat(age);
             }
         }
         node.share_time();
-        contact.tick();
+        lease.tick();
         node.host.delays.tick();
         if node.delay().is_some() {
-            contact.note_delay();
-        } else if contact.is_behind() || !node.health.knows_tokens_now() {
+            lease.note_delay();
+        } else if lease.is_behind() || !node.health.knows_tokens_now() {
             node.host.delays.note_outage();
         }
-        let is_behind = node.health.has_caught_up() && contact.is_behind();
+        let is_behind = node.health.has_caught_up() && lease.is_behind();
         let complains = node.cannot_call_leader();
         if is_behind != was_behind {
             if is_behind {
@@ -86,84 +86,86 @@ pub(crate) async fn watch_contact(node: Arc<Node>) {
         if complains && !complained {
             tracing::warn!("the leader's heartbeats arrive, but this node cannot call it");
         }
-        let current = (is_behind, complains, contact.is_unreached());
+        let current = (is_behind, complains, lease.is_unreached());
         if current != (was_behind, complained, was_unreached) {
             (was_behind, complained, was_unreached) = current;
             node.report();
         }
-        sleep_until(Instant::now() + contact::TICK).await;
+        sleep_until(Instant::now() + read_lease::TICK).await;
     }
 }
 
-/// Asks the leader whenever this node may lack acknowledged changes, and whenever a request has to know it.
-pub(crate) async fn keep_asking(node: Arc<Node>) {
-    let contact = &node.host.contact;
-    // A node that applies changes slowly, or has many to catch up with after its start, would delay each write.
+/// Asks for a read index whenever the lease has ended or is about to, and whenever a read waits for one.
+pub(crate) async fn maintain_lease(node: Arc<Node>) {
+    let lease = &node.host.lease;
+    // A node that applies changes slowly, or has many to catch up with after its start, would delay each write. So it asks for no lease yet.
     let mut keeps_up = false;
     loop {
         tokio::select! {
             () = node.stopping.cancelled() => return,
-            () = contact.reason_to_ask() => {}
+            () = lease.read_index_needed() => {}
         }
-        let next = Instant::now() + QUESTION_INTERVAL;
+        let next = Instant::now() + REQUEST_INTERVAL;
         tokio::select! {
             () = node.stopping.cancelled() => return,
-            kept_up = ask(&node, keeps_up) => keeps_up = kept_up,
+            kept_up = request_read_index(&node, keeps_up) => keeps_up = kept_up,
         }
         sleep_until(next).await;
     }
 }
 
 /// Asks the leader once. Returns whether this node can keep up with the writes.
-async fn ask(node: &Node, keeps_up: bool) -> bool {
-    let contact = &node.host.contact;
-    let question = contact.ask();
-    let deadline = question.asked + contact::ANSWER_TIMEOUT;
-    let confirmation = if keeps_up { Confirmation::Awaited } else { Confirmation::Now };
+async fn request_read_index(node: &Node, keeps_up: bool) -> bool {
+    let lease = &node.host.lease;
+    let request = lease.begin_read_index();
+    let deadline = request.sent_at + read_lease::READ_INDEX_TIMEOUT;
+    let confirmation = if keeps_up { Confirmation::WithLease } else { Confirmation::Now };
     let answer = tokio::select! {
         biased;
         answer = node.read_index(confirmation, deadline) => answer,
-        () = look_around(node) => Err(NoQuorum),
+        () = watch_for_leader(node) => Err(NoQuorum),
     };
     let Ok(answer) = answer else {
         tracing::debug!("no leader confirmed that this node is up to date");
         return keeps_up;
     };
     node.forget_missing_voters();
-    contact.need(answer.index);
-    contact.heed(&question, answer.awaited);
+    lease.note_read_index(answer.index);
+    lease.on_read_index(&request, answer.has_lease);
     let answered = Instant::now();
-    if !node.keep_up_with(answer.index, question.asked, deadline).await {
+    if !node.keep_up_with(answer.index, request.sent_at, deadline).await {
         // The leader is ahead, so only the disk of this node is slow. After a late answer, there was no time to find that out.
-        if node.host.delays.waits_for_disk() && answered.elapsed() >= contact::ANSWER_TIMEOUT / 2 {
+        if node.host.delays.waits_for_disk()
+            && answered.elapsed() >= read_lease::READ_INDEX_TIMEOUT / 2
+        {
             node.host.delays.note_outage();
         }
         return false;
     }
     let keeps_up = answered.elapsed() <= APPLY_TIMEOUT;
-    node.health.note_confirmed(question.asked);
+    node.health.note_confirmed(request.sent_at);
     node.host.delays.note_progress();
-    contact.confirm(&question, answer.awaited && keeps_up);
+    lease.on_applied(&request, answer.has_lease && keeps_up);
     keeps_up
 }
 
 /// While no heartbeats arrive, asks the other members whether they hear a leader. If none does, reads must continue here. But a node that
 /// lacks something leaves them to the others, as long as any of them answers.
-async fn look_around(node: &Node) {
-    let contact = &node.host.contact;
+async fn watch_for_leader(node: &Node) {
+    let lease = &node.host.lease;
     while let Some(member) = node.member() {
-        if let Some(silence) = contact.silence() {
-            let patience = contact.patience.silence;
-            let search = member.search_leader(silence.lasted, patience).await;
-            if search == Search::NotFound && silence.lasted < contact::LEADERLESS_AFTER {
+        if let Some(silence) = lease.silence() {
+            let overdue_after = lease.timeouts.silence;
+            let search = member.search_leader(silence.lasted, overdue_after).await;
+            if search == Search::NotFound && silence.lasted < read_lease::LEADERLESS_AFTER {
                 node.host.delays.note(Delay::Election);
             }
             match search {
-                Search::Found => contact.hear_of_leader(),
+                Search::Found => lease.on_leader_reported(),
                 Search::Unclear => {}
                 _ if member.network.is_refused() => {}
-                Search::NotFound if !node.has_all_known(member) => contact.lose(),
-                Search::NotFound | Search::NoAnswer => contact.continue_alone(silence),
+                Search::NotFound if !node.has_applied_known_commits(member) => lease.revoke(),
+                Search::NotFound | Search::NoAnswer => lease.on_no_leader(silence),
             }
         }
         sleep_until(Instant::now() + SEARCH_INTERVAL).await;
@@ -171,7 +173,7 @@ async fn look_around(node: &Node) {
 }
 
 impl JoinedNode {
-    /// If this node leads, the time since it sent the last heartbeat that a majority has answered.
+    /// If this node leads, the time since it sent the last heartbeat that a quorum has answered.
     pub(crate) fn quorum_age(&self) -> Option<Duration> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -189,22 +191,22 @@ impl JoinedNode {
 }
 
 impl Node {
-    /// True if this node has applied everything that it knows to be in the log of a majority.
-    fn has_all_known(&self, member: &JoinedNode) -> bool {
+    /// True if this node has applied everything that it knows to be in the log of a quorum.
+    fn has_applied_known_commits(&self, member: &JoinedNode) -> bool {
         let committed =
             member.raft.metrics().borrow_watched().cluster_committed.map_or(0, |id| id.index);
-        committed.max(self.host.contact.needed()) <= self.state.applied()
+        committed.max(self.host.lease.highest_read_index()) <= self.state.applied()
     }
 
-    /// Returns true when this node has applied the log up to `index`. If that takes long, it lacks what others show.
+    /// Returns true when this node has applied the log up to `index`. If that takes long, it gives up its lease.
     async fn keep_up_with(&self, index: u64, asked: Instant, deadline: Instant) -> bool {
         let waits_with_leader = asked.elapsed() >= LEADER_APPLY_TIMEOUT
             && self.health.writes.longest_wait() >= APPLY_TIMEOUT;
         if self.wait_applied(index, Instant::now() + APPLY_TIMEOUT).await {
             return true;
         }
-        if !waits_with_leader && self.host.contact.is_current() {
-            self.host.contact.lose();
+        if !waits_with_leader && self.host.lease.permits_reads() {
+            self.host.lease.revoke();
         }
         self.wait_applied(index, deadline).await
     }
@@ -213,7 +215,7 @@ impl Node {
     pub(crate) fn cannot_call_leader(&self) -> bool {
         let leader = self.member().and_then(JoinedNode::leader);
         let network = self.member().map(|member| &member.network);
-        !self.host.contact.is_silent()
+        !self.host.lease.is_silent()
             && leader
                 .zip(network)
                 .is_some_and(|((leader, _), network)| network.is_unreachable(leader))
@@ -224,7 +226,7 @@ impl Node {
         let address = &self.options.peer_address;
         let why = if let Some(delay) = self.host.delays.cause() {
             delay.to_string()
-        } else if self.host.contact.is_silent() {
+        } else if self.host.lease.is_silent() {
             format!("no heartbeats arrive; check that the other nodes can connect to {address}")
         } else if self.cannot_call_leader() {
             "it cannot connect to the leader".to_owned()

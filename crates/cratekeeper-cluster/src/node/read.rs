@@ -9,9 +9,9 @@ use cratekeeper_domain::UpstreamCrateId;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::api::{IndexFile, ReadError, UpstreamFile};
-use crate::contact::ANSWER_TIMEOUT;
 use crate::node::Node;
 use crate::peer::{CallError, Confirmation, NoQuorum, ReadIndex};
+use crate::read_lease::READ_INDEX_TIMEOUT;
 use crate::store::StorageError;
 
 /// How long a node waits for newer data before it asks the leader. A follower rarely lags more than this.
@@ -64,7 +64,7 @@ impl Node {
         lower_name: &str,
         known_position: Option<u64>,
     ) -> Option<Arc<IndexFile>> {
-        if !self.can_answer_alone() {
+        if !self.can_read_locally() {
             return None;
         }
         // On an error, fall back to `index_file`, which reports it.
@@ -111,29 +111,29 @@ impl Node {
         known_position: Option<u64>,
     ) -> Option<Arc<UpstreamFile>> {
         let is_behind = known_position.is_some_and(|known| self.state.newest() < known);
-        if is_behind || !self.can_answer_alone() {
+        if is_behind || !self.can_read_locally() {
             return None;
         }
         self.state.upstream_file_at_once(krate)
     }
 
-    fn can_answer_alone(&self) -> bool {
-        self.health.has_caught_up() && self.host.contact.is_current()
+    fn can_read_locally(&self) -> bool {
+        self.health.has_caught_up() && self.host.lease.permits_reads()
     }
 
-    /// True if this node was restarted after a majority of the voters had lost its data. It then serves what it has.
+    /// True if this node was restarted after a quorum of the voters had lost its data. It then serves what it has.
     pub(crate) fn is_left_behind(&self) -> bool {
-        !self.health.has_caught_up() && self.is_majority_lost()
+        !self.health.has_caught_up() && self.is_quorum_lost()
     }
 
-    /// Like `barrier`, but all waiting requests share one question to the leader. Any client can cause these, with an invented ETag or token.
+    /// Like `barrier`, but all waiting requests share one read index. Any client can cause these, with an invented ETag or token.
     pub(crate) async fn shared_barrier(&self, deadline: Instant) -> Result<(), ReadError> {
         let began = Instant::now();
         let mut until = deadline;
         while Instant::now() < until {
-            // The leader may change during a question.
-            let next = Instant::now() + ANSWER_TIMEOUT;
-            if self.host.contact.wait_confirmed(until.min(next)).await {
+            // The leader may change during a request.
+            let next = Instant::now() + READ_INDEX_TIMEOUT;
+            if self.host.lease.wait_read_index(until.min(next)).await {
                 return Ok(());
             }
             until = self.extend_deadline(until, began);
@@ -143,7 +143,7 @@ impl Node {
 
     /// See `Cluster::wait_current`.
     pub(crate) async fn wait_current(&self) -> Result<(), ReadError> {
-        while self.health.has_caught_up() && !self.host.contact.wait_current().await {
+        while self.health.has_caught_up() && !self.host.lease.wait_readable().await {
             if self.delay().is_none() {
                 return Err(ReadError::Behind);
             }
@@ -164,11 +164,11 @@ impl Node {
         true
     }
 
-    /// Returns a deadline that leaves time for another question, if the cluster is only slow.
+    /// Returns a deadline that leaves time for another read index, if the cluster is only slow.
     fn extend_deadline(&self, deadline: Instant, began: Instant) -> Instant {
         let latest = began + self.options.request_timeout;
         match self.delay() {
-            Some(_) => deadline.max(latest.min(Instant::now() + ANSWER_TIMEOUT)),
+            Some(_) => deadline.max(latest.min(Instant::now() + READ_INDEX_TIMEOUT)),
             None => deadline,
         }
     }
@@ -194,7 +194,7 @@ impl Node {
             if let Some((leader, at)) = member.leader() {
                 let result = if leader == member.identity.node {
                     let index = member.read_index(confirmation, None, deadline).await;
-                    index.map(|index| ReadIndex { index, awaited: true })
+                    index.map(|index| ReadIndex { index, has_lease: true })
                 } else {
                     tokio::select! {
                         result = member.network.read_index(leader, &at, confirmation, deadline) => result,
@@ -203,7 +203,7 @@ impl Node {
                 };
                 if let Ok(answer) = result {
                     if leader != member.identity.node {
-                        self.host.contact.note_answer();
+                        self.host.lease.note_answer();
                     }
                     return Ok(answer);
                 }

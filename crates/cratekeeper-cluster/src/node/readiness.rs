@@ -43,7 +43,7 @@ impl Node {
         Readiness { ready, write_ready, reason, checks }
     }
 
-    /// See `Cluster::readiness_for_writes`. A leader that has lost its majority does not notice immediately, and neither do its followers.
+    /// See `Cluster::readiness_for_writes`. A leader that has lost its quorum does not notice immediately, and neither do its followers.
     pub(crate) async fn readiness_for_writes(self: &Arc<Node>) -> Readiness {
         let mut readiness = self.readiness();
         if readiness.write_ready
@@ -163,7 +163,7 @@ impl Node {
             &store.problem().unwrap_or_default(),
         ));
         if caught_up {
-            let is_behind = self.host.contact.is_behind();
+            let is_behind = self.host.lease.is_behind();
             checks.push(Check {
                 name: "current",
                 passed: !is_behind,
@@ -186,7 +186,7 @@ impl Node {
         match self.disk_problem() {
             None => check("disk", true, "the disk works, and has enough free space", ""),
             Some(found) => {
-                let passed = !self.health.is_replaceable() && !self.host.contact.is_frozen();
+                let passed = !self.health.is_replaceable() && !self.host.lease.is_frozen();
                 Check { name: "disk", passed, found }
             }
         }
@@ -213,7 +213,7 @@ impl Node {
 
     /// After a start, the name of this node may still resolve to its old address. A rolling restart must not continue during that time.
     fn reachable(&self, member: &JoinedNode) -> Check {
-        let passed = !self.host.contact.is_unreached() || member.leads();
+        let passed = !self.host.lease.is_unreached() || member.leads();
         let found = if passed {
             "this node is not waiting for the leader to connect".to_owned()
         } else {

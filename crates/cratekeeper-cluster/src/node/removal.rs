@@ -15,7 +15,7 @@ use crate::peer::CallError;
 use crate::running_time::timeout_while_running;
 
 /// How long a removal waits for signs of life from the remaining voters.
-const MAJORITY_TIMEOUT: Duration = Duration::from_secs(3);
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// A node that is being removed stops serving. If it is still a member after this time, it serves again.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -52,7 +52,7 @@ impl Node {
         Ok(level >= Feature::MEMBERS.level)
     }
 
-    /// Called on the leader. Refuses the removal if the remaining voters could not reach a majority.
+    /// Called on the leader. Refuses the removal if the remaining voters could not reach a quorum.
     pub(crate) async fn remove_here(
         self: &Arc<Node>,
         node: u64,
@@ -165,7 +165,7 @@ impl Node {
         recorded.await.map(drop).map_err(for_members)
     }
 
-    /// The voters that remain without `node`. Fails if no majority of them answers.
+    /// The voters that remain without `node`. Fails if no quorum of them answers.
     async fn without(
         &self,
         member: &JoinedNode,
@@ -179,7 +179,7 @@ impl Node {
                 "node {node} is the only voter, and a cluster needs at least one"
             )));
         }
-        let answering = self.await_majority(member, &voters, deadline).await;
+        let answering = self.await_quorum(member, &voters, deadline).await;
         if answering <= voters.len() / 2 {
             return Err(MembershipError::Refused(format!(
                 "without node {node}, only {answering} of {} voters would respond, which is not a quorum; start the other nodes first",
@@ -201,10 +201,10 @@ impl Node {
         }
     }
 
-    /// Counts the `voters` that have given a sign of life since this call. Returns as soon as they are a majority, or when the time is
+    /// Counts the `voters` that have given a sign of life since this call. Returns as soon as they are a quorum, or when the time is
     /// over. An open connection is not enough, because the voter may have died a moment ago. A voter that has just lost its connection gets
     /// time to reconnect.
-    async fn await_majority(
+    async fn await_quorum(
         &self,
         member: &JoinedNode,
         voters: &BTreeSet<u64>,
@@ -217,12 +217,12 @@ impl Node {
         };
         let answering = || voters.iter().filter(|voter| lives(voter)).count();
 
-        let majority = async {
+        let quorum = async {
             while answering() <= voters.len() / 2 && Instant::now() < deadline {
                 sleep_until(Instant::now() + RETRY_INTERVAL).await;
             }
         };
-        timeout_while_running(MAJORITY_TIMEOUT, majority).await;
+        timeout_while_running(QUORUM_TIMEOUT, quorum).await;
         answering()
     }
 }

@@ -113,7 +113,7 @@ async fn accompany<T>(writing: impl Future<Output = T>, calls: impl Future) -> T
     }
 }
 
-/// Returns when a majority of other voters has turned out to be much faster than this candidate. They should then elect one of themselves.
+/// Returns when a quorum of other voters has turned out to be much faster than this candidate. They should then elect one of themselves.
 async fn give_way(
     me: u64,
     answers: &watch::Sender<BTreeMap<u64, EarlyVote>>,
@@ -121,7 +121,7 @@ async fn give_way(
     margin: Duration,
 ) {
     let (began, mut answers) = (Instant::now(), answers.subscribe());
-    let suffice = answers.wait_for(|answers| has_majority(answers, voter_sets, Some(me)));
+    let suffice = answers.wait_for(|answers| has_quorum(answers, voter_sets, Some(me)));
     drop(suffice.await);
     sleep(2 * began.elapsed() + margin).await;
 }
@@ -130,13 +130,13 @@ async fn give_way(
 fn is_decided(answers: &BTreeMap<u64, EarlyVote>, voter_sets: &[BTreeSet<u64>]) -> bool {
     let is_among = |wanted: EarlyVote| answers.values().any(|answer| *answer == wanted);
 
-    has_majority(answers, voter_sets, None)
+    has_quorum(answers, voter_sets, None)
         || is_among(EarlyVote::Outvoted)
         || !is_among(EarlyVote::Pending)
 }
 
 /// During a change of the membership, there are two sets of voters. The vote of `without` does not count.
-fn has_majority(
+fn has_quorum(
     answers: &BTreeMap<u64, EarlyVote>,
     voter_sets: &[BTreeSet<u64>],
     without: Option<u64>,

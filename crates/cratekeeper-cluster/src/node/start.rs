@@ -10,7 +10,6 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::api::{Failure, MembershipError, NodeOptions, Start, StartError};
-use crate::contact::{Contact, Patience};
 use crate::delays::Delays;
 use crate::disk_space;
 use crate::node::corruption::while_starting;
@@ -24,6 +23,7 @@ use crate::node::{Node, storage};
 use crate::node_file::NodeFile;
 use crate::peer::{self, AppliedReport, Dialer, PeerCertificates, PeerHost};
 use crate::raft::log_store::LogStore;
+use crate::read_lease::{LeaseTimeouts, ReadLease};
 use crate::store::{STATE_FORMAT, State};
 
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
@@ -113,7 +113,7 @@ impl Node {
             incoming: options.data_dir.join("incoming"),
             progress: stores.state.progress(),
             condition: reports.subscribe(),
-            contact: Contact::new(Patience::new(options.raft.heartbeat)),
+            lease: ReadLease::new(LeaseTimeouts::new(options.raft.heartbeat)),
             delays: Arc::new(Delays::new(options.raft.election_min, options.raft.election_max)),
             room: health.watch_room(),
             invitations: watch::Sender::new(None),

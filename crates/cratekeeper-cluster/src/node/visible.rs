@@ -1,4 +1,4 @@
-//! For which nodes the leader waits before it acknowledges a change; see `Peers`.
+//! The leader grants read leases, and waits for their holders before it acknowledges a change; see `peer/peers.rs`.
 
 use std::time::Duration;
 
@@ -16,18 +16,17 @@ use crate::peer::{CallError, Confirmation, NoQuorum, ReadIndex};
 pub(super) const LEADER_APPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Node {
-    /// Waits until other nodes show everything that is applied here. Fails if this node does not lead.
-    pub(crate) async fn show_applied(&self, deadline: Instant) -> Result<(), ExecuteError> {
+    /// Waits until all lease holders have everything that is applied here. Fails if this node does not lead.
+    pub(crate) async fn wait_applied_visible(&self, deadline: Instant) -> Result<(), ExecuteError> {
         let member = self.member().ok_or(ExecuteError::NoLeader)?;
-        member.show_up_to(self.state().applied(), deadline).await
+        member.wait_visible_up_to(self.state().applied(), deadline).await
     }
 }
 
 impl JoinedNode {
-    /// Waits until every node that may answer clients alone has applied the log up to `index`. A node that takes too long must not answer
-    /// alone, and only the current leader can make sure of that. So this fails if another one leads by then: the request is then retried
-    /// there. Does not wait if other nodes may show the change later.
-    pub(crate) async fn show_everywhere(
+    /// Waits until every node has applied the log up to `index`, or has lost its read lease. Only the current leader can know that. So this
+    /// fails if another one leads by then, and the request is retried there.
+    pub(crate) async fn wait_visible(
         &self,
         request: &Request,
         index: u64,
@@ -36,21 +35,21 @@ impl JoinedNode {
         if can_lag(&request.command) {
             return Ok(());
         }
-        self.show_up_to(index, deadline).await
+        self.wait_visible_up_to(index, deadline).await
     }
 
-    async fn show_up_to(&self, index: u64, deadline: Instant) -> Result<(), ExecuteError> {
+    async fn wait_visible_up_to(&self, index: u64, deadline: Instant) -> Result<(), ExecuteError> {
         match self.quorum_age() {
-            Some(age) if !self.peers.is_gap(age) => self.begin_term(age),
+            Some(age) if !self.peers.is_quorum_overdue(age) => self.begin_term(age),
             _ => self.confirm_term(deadline).await?,
         }
         self.peers
-            .wait_shown(index, || self.confirm_term(deadline))
+            .wait_for_lease_holders(index, || self.confirm_term(deadline))
             .instrument(tracing::info_span!("wait until applied everywhere"))
             .await
     }
 
-    /// Confirms that this node still leads. While it had no majority, other nodes may have continued alone. If so, writes wait for all of
+    /// Confirms that this node still leads. While it had no quorum, nodes may have served reads without a lease. If so, writes wait for all of
     /// them again.
     async fn confirm_term(&self, deadline: Instant) -> Result<(), ExecuteError> {
         self.confirm(deadline).await.map_err(|_| ExecuteError::OutcomeUnknown)?;
@@ -58,7 +57,7 @@ impl JoinedNode {
         Ok(())
     }
 
-    /// Answers what `node` must have applied. With `Confirmation::Awaited`, everything that is acknowledged from now on waits for it.
+    /// Returns a read index for `node`. Its lease is granted first, so each write is either covered by the index or waits for `node`.
     pub(crate) async fn read_index_of(
         &self,
         node: u64,
@@ -69,16 +68,16 @@ impl JoinedNode {
             return Err(CallError::NotLeader(self.leader()));
         }
         let term = self.raft.metrics().borrow_watched().current_term;
-        if confirmation == Confirmation::Awaited {
-            self.peers.count(node);
+        if confirmation == Confirmation::WithLease {
+            self.peers.grant_lease(node);
         }
         let index = self.read_index(confirmation, Some(LEADER_APPLY_TIMEOUT), deadline).await?;
-        // In this order, no write can be acknowledged in between without `node`.
-        let awaited = self.peers.awaits(node, term);
-        Ok(ReadIndex { index, awaited })
+        // The lease may have expired in the meantime.
+        let has_lease = self.peers.renews_lease(node, term);
+        Ok(ReadIndex { index, has_lease })
     }
 
-    /// See `Peers::begin_term`. `age`: time since this leader had contact with a majority.
+    /// See `Peers::begin_term`. `age`: time since this leader had contact with a quorum.
     pub(crate) fn begin_term(&self, age: Duration) {
         let term = self.raft.metrics().borrow_watched().current_term;
         let now = Instant::now();

@@ -111,7 +111,7 @@ impl Session {
                     let status = Status::unavailable("reconnecting to apply the new CA certificates");
                     return Some((Err(unreachable(&status)), None));
                 }
-                reply = timeout_at(self.patience(), self.replies.message()) => reply,
+                reply = timeout_at(self.deadline(), self.replies.message()) => reply,
                 sent = self.outgoing.send_next(), if self.outgoing.is_open() => {
                     if self.unanswered == 0 {
                         self.waiting = Instant::now();
@@ -144,7 +144,7 @@ impl Session {
     }
 
     /// Deadline for the next reply.
-    fn patience(&self) -> Instant {
+    fn deadline(&self) -> Instant {
         let life = self.heard + REPORT_TIMEOUT;
         let busy_until = self.writing.clamp(self.waiting, self.waiting + DISK_WAIT_MAX);
         match self.unanswered {

@@ -183,8 +183,8 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
         let (mut client, stamp) = self.client(Purpose::Control)?;
         let (term, is_new) = (request.vote.leader_id.term, is_from_new_leader(&request));
         let part = pb::AppendRequest {
-            awaited: Some(peers.awaits(self.node, term)),
-            without_majority: !peers.has_majority(term),
+            awaited: Some(peers.renews_lease(self.node, term)),
+            without_majority: !peers.has_quorum(term),
             waits_for_disk: delays.waits_for_disk(),
             time_ms: peers.announced.agreed_ms(),
             ..append_to_pb(request, MESSAGE_BYTES_MAX / 2).swap_remove(0)
@@ -193,7 +193,7 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
         let reply = within(Instant::now() + option.soft_ttl(), call)
             .await
             .map_err(|status| unreachable(&status))?;
-        if is_new && peers.has_majority(term) {
+        if is_new && peers.has_quorum(term) {
             delays.note(Delay::Election);
         }
 

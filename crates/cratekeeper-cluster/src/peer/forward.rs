@@ -95,7 +95,7 @@ impl PeerNetwork {
         let reply = self.ask(node, at, confirmation, deadline).await?;
         match reply.outcome {
             Some(Outcome::Index(index)) => {
-                Ok(ReadIndex { index, awaited: reply.awaited.unwrap_or(true) })
+                Ok(ReadIndex { index, has_lease: reply.awaited.unwrap_or(true) })
             }
             Some(Outcome::NotLeader(leader)) => Err(not_leader(leader)),
             Some(Outcome::NoLeader(_)) | None => Err(NoQuorum.into()),
@@ -139,7 +139,7 @@ impl PeerNetwork {
         let question = pb::ReadIndexRequest {
             remaining_ms: remaining_ms(deadline),
             with_heartbeat: confirmation == Confirmation::WithHeartbeat,
-            await_me: confirmation == Confirmation::Awaited,
+            await_me: confirmation == Confirmation::WithLease,
         };
         let mut call = stamped(&stamp, question);
         trace::put(&mut trace::MetadataInjector(call.metadata_mut()));
@@ -429,7 +429,7 @@ pub(super) fn read_index_reply_to_pb(
     outcome: Result<ReadIndex, CallError<NoQuorum>>,
 ) -> pb::ReadIndexReply {
     use pb::read_index_reply::Outcome;
-    let awaited = outcome.as_ref().ok().map(|answer| answer.awaited);
+    let awaited = outcome.as_ref().ok().map(|answer| answer.has_lease);
     let outcome = match outcome {
         Ok(answer) => Outcome::Index(answer.index),
         Err(CallError::NotLeader(leader)) => Outcome::NotLeader(not_leader_to_pb(leader)),

@@ -17,36 +17,36 @@ use tonic::Status;
 
 use super::reports::AppliedReport;
 use super::slow_disks::NewestVote;
-use crate::contact::Contact;
 use crate::delays::Delays;
 use crate::disk_space::Room;
 use crate::identity::Identity;
 use crate::node_file::NodeFile;
 use crate::raft::Raft;
 use crate::raft_types::{Entry, LogId, Member, Vote};
+use crate::read_lease::ReadLease;
 use crate::store::Progress;
 use crate::{ClusterStatus, CommandOutcome, ExecuteError, LastDownloads, MembershipError, Request};
 
 /// The answer of this node itself. A node never forwards a request that was forwarded to it.
 pub(crate) type Answer<T, E> = BoxFuture<'static, Result<T, CallError<E>>>;
 
-/// How the leader confirms that a majority still follows it.
+/// How the leader confirms that a quorum still follows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Confirmation {
     /// With extra heartbeats, because a client waits.
     Now,
     /// With the next regular heartbeat.
     WithHeartbeat,
-    /// Like `Now`. Before that, the leader makes sure that writes wait for the node that asks.
-    Awaited,
+    /// Like `Now`, but the leader first grants a read lease to the node that asks.
+    WithLease,
 }
 
 /// What a node must have applied to see everything that was acknowledged before it asked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ReadIndex {
     pub(crate) index: u64,
-    /// Later writes wait until the node that asked shows them.
-    pub(crate) awaited: bool,
+    /// The node that asked holds a read lease: later writes wait until it has applied them.
+    pub(crate) has_lease: bool,
 }
 
 /// What another member knows about the leader.
@@ -69,7 +69,7 @@ pub(crate) trait PeerRequests: Send + Sync {
         deadline: Instant,
     ) -> Answer<CommandOutcome, ExecuteError>;
 
-    /// Answers the question of `node`, if this node leads.
+    /// Returns a read index for `node`, if this node leads.
     fn read_index(
         &self,
         node: u64,
@@ -91,7 +91,7 @@ pub(crate) trait PeerRequests: Send + Sync {
     /// The leader expects a log entry that this node has acknowledged to it, but that is missing here.
     fn lacks(&self, entry: LogId);
 
-    /// The leader has sent the time of a majority.
+    /// The leader has sent the time of a quorum.
     fn hear_time(&self, time_ms: u64);
 
     /// Returns the record of the node with this volume from this node's tarball store. The error describes what failed.
@@ -132,7 +132,7 @@ impl<E> From<E> for CallError<E> {
     }
 }
 
-/// No majority confirmed this leader within the deadline.
+/// No quorum confirmed this leader within the deadline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("no quorum follows this leader")]
 pub(crate) struct NoQuorum;
@@ -180,7 +180,7 @@ pub(crate) struct PeerHost {
     pub(crate) progress: watch::Receiver<Progress>,
     /// What this node reports about itself, apart from its progress.
     pub(crate) condition: watch::Receiver<AppliedReport>,
-    pub(crate) contact: Contact,
+    pub(crate) lease: ReadLease,
     pub(crate) delays: Arc<Delays>,
     /// Free space on this node's disk.
     pub(crate) room: watch::Receiver<Room>,

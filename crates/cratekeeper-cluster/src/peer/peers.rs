@@ -1,5 +1,8 @@
-//! What the leader has heard from the other nodes, and which of them each write waits for. Such a node answers clients from its own data, so
-//! it must show a change before the change is acknowledged. A node that is late learns this from heartbeats before writes stop waiting for it.
+//! The leader's half of the read lease, and what else the other nodes report to it.
+//!
+//! A lease holder serves reads from its own state, so each write waits until all holders have applied it. If one is late, heartbeats stop
+//! renewing its lease, and the write waits until that lease has expired. See `read_lease.rs` for the holder's half, and
+//! `docs/design/replication.md#the-read-lease` for the safety argument.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -10,10 +13,10 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
 use super::reports::{About, AppliedReport, PeerReport};
-use crate::clock::{Clocks, MajorityClock};
-use crate::contact::{Patience, TICK};
+use crate::clock::{Clocks, QuorumClock};
+use crate::read_lease::{LeaseTimeouts, TICK};
 
-/// A node that does not show a write after this time is late.
+/// A holder that has not applied a write after this time is late, and its lease is no longer renewed.
 const LATE_AFTER: Duration = Duration::from_millis(100);
 /// Minimum time between two attempts to reach a lost follower.
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(150);
@@ -23,9 +26,9 @@ const REOPEN_INTERVAL: Duration = Duration::from_millis(10);
 /// the follower that its data is an older copy. After a power cut, the last entries can be missing without that.
 const LACKING_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A write that a peer did not show in time. Heartbeats say so, and from `until` on, writes no longer wait for the peer.
+/// A write that a holder has not applied in time. At `until`, its lease has expired.
 #[derive(Debug, Clone, Copy)]
-struct Late {
+struct LateWrite {
     index: u64,
     until: Instant,
 }
@@ -39,16 +42,16 @@ struct Peer {
     is_silent: bool,
     /// As reported on the current stream.
     about: Option<About>,
-    /// Writes wait until the peer shows them. If not, it must ask the leader before it answers clients.
-    is_awaited: bool,
-    /// In order.
-    late: VecDeque<Late>,
+    /// The peer may have a valid read lease, so writes wait for it.
+    holds_lease: bool,
+    /// Oldest first.
+    late: VecDeque<LateWrite>,
     /// The peer has applied the log up to this index.
-    shown: u64,
-    /// When the peer lacked entries up to `shown`: first, and last.
+    applied: u64,
+    /// When the peer lacked entries up to `applied`: first, and last.
     lacked: Option<(Instant, Instant)>,
-    /// The highest index a write had waited for when writes stopped waiting for the peer. Only needed for older releases.
-    goal: u64,
+    /// The newest write when the peer's lease expired. Only needed for releases before 0.3.
+    missed_up_to: u64,
 }
 
 #[derive(Debug, Default)]
@@ -57,35 +60,35 @@ struct Table {
     connections: u64,
     /// The newest term in which this node leads.
     term: u64,
-    /// When a majority last answered this node.
-    heard: Option<Instant>,
+    /// When a quorum last answered this node.
+    quorum_acked_at: Option<Instant>,
     /// The highest index a write has waited for.
-    newest: u64,
-    /// How often writes have stopped waiting for a peer.
-    given_up: u64,
-    /// The value of `given_up` at which this node last confirmed that it leads.
-    confirmed: u64,
-    /// Writes that wait until an index is shown everywhere. Each is woken once.
+    newest_write: u64,
+    /// How often a lease has expired while a write waited.
+    expirations: u64,
+    /// The value of `expirations` at which this node last confirmed that it leads.
+    confirmed_expirations: u64,
+    /// Writes that wait until all holders have applied an index. Each is woken once.
     waiting: BTreeMap<u64, Vec<oneshot::Sender<()>>>,
 }
 
 /// The reports of all peers. Each node has one table, fed by the append streams that it opens while it leads.
 #[derive(Debug)]
 pub(crate) struct Peers {
-    patience: Patience,
+    timeouts: LeaseTimeouts,
     table: Mutex<Table>,
     pub(crate) clocks: Clocks,
     /// The time that heartbeats carry.
-    pub(crate) announced: MajorityClock,
+    pub(crate) announced: QuorumClock,
 }
 
 impl Peers {
-    pub(crate) fn new(patience: Patience) -> Arc<Peers> {
+    pub(crate) fn new(timeouts: LeaseTimeouts) -> Arc<Peers> {
         Arc::new(Peers {
-            patience,
+            timeouts,
             table: Mutex::default(),
             clocks: Clocks::default(),
-            announced: MajorityClock::default(),
+            announced: QuorumClock::default(),
         })
     }
 
@@ -133,61 +136,64 @@ impl Peers {
         table.wake();
     }
 
-    /// True if nodes may have continued alone after so much time without a majority.
-    pub(crate) fn is_gap(&self, age: Duration) -> bool {
-        age >= self.patience.gap() + TICK
+    /// True if a quorum has not answered for so long that nodes may serve reads as if there were no leader.
+    pub(crate) fn is_quorum_overdue(&self, age: Duration) -> bool {
+        age >= self.timeouts.lease() + TICK
     }
 
-    /// Call this before a write waits. When a term begins, writes wait for every member: the leader before may have promised it, and only the
-    /// member itself knows whether it has everything. The same holds if this leader had lost its majority. `heard`: when a majority last
-    /// answered it.
-    pub(crate) fn begin_term(&self, term: u64, heard: Instant, members: impl FnOnce() -> Vec<u64>) {
+    /// Call this before a write waits. When a term begins, every member counts as a lease holder, because this leader does not know which
+    /// leases its predecessor has granted. The same holds after this leader has lost its quorum.
+    pub(crate) fn begin_term(
+        &self,
+        term: u64,
+        quorum_acked_at: Instant,
+        members: impl FnOnce() -> Vec<u64>,
+    ) {
         let mut table = self.table.lock();
-        let last = table.heard.unwrap_or(heard);
-        table.heard = Some(heard.max(last));
+        let last = table.quorum_acked_at.unwrap_or(quorum_acked_at);
+        table.quorum_acked_at = Some(quorum_acked_at.max(last));
         let is_same = term <= table.term;
-        if is_same && !self.is_gap(heard.saturating_duration_since(last)) {
+        if is_same && !self.is_quorum_overdue(quorum_acked_at.saturating_duration_since(last)) {
             return;
         }
         table.term = table.term.max(term);
         for peer in table.peers.values_mut() {
-            peer.is_awaited = false;
+            peer.holds_lease = false;
             peer.late.clear();
         }
         for member in members() {
-            table.peers.entry(member).or_default().is_awaited = true;
+            table.peers.entry(member).or_default().holds_lease = true;
         }
     }
 
-    /// Returns what a heartbeat says in this term: whether the peer may answer clients from its own data.
-    pub(crate) fn awaits(&self, node: u64, term: u64) -> bool {
+    /// Whether a heartbeat in this term renews the peer's lease. Otherwise, it revokes it.
+    pub(crate) fn renews_lease(&self, node: u64, term: u64) -> bool {
         let table = self.table.lock();
         let peer = table.peers.get(&node);
-        table.term < term || peer.is_some_and(|peer| peer.is_awaited && peer.late.is_empty())
+        table.term < term || peer.is_some_and(|peer| peer.holds_lease && peer.late.is_empty())
     }
 
-    /// False if no majority has answered this leader for a moment. Then another node may lead, so no one may rely on its heartbeats.
-    pub(crate) fn has_majority(&self, term: u64) -> bool {
+    /// False if no quorum has answered this leader for a moment. Then another node may lead, so no one may rely on its heartbeats.
+    pub(crate) fn has_quorum(&self, term: u64) -> bool {
         let table = self.table.lock();
-        let is_away = |heard: Instant| self.is_gap(heard.elapsed());
-        table.term < term || !table.heard.is_some_and(is_away)
+        let is_away = |quorum_acked_at: Instant| self.is_quorum_overdue(quorum_acked_at.elapsed());
+        table.term < term || !table.quorum_acked_at.is_some_and(is_away)
     }
 
-    /// Time since a majority has answered this node as its leader, in any term.
+    /// Time since a quorum has answered this node as its leader, in any term.
     pub(super) fn unanswered_for(&self) -> Option<Duration> {
-        self.table.lock().heard.map(|heard| heard.elapsed())
+        self.table.lock().quorum_acked_at.map(|quorum_acked_at| quorum_acked_at.elapsed())
     }
 
-    /// From now on, writes wait for the peer. One that is late must show what it lacks first.
-    pub(crate) fn count(&self, node: u64) {
+    /// From now on, writes wait for the peer. If it is late, heartbeats renew its lease only after it has caught up.
+    pub(crate) fn grant_lease(&self, node: u64) {
         let mut table = self.table.lock();
-        table.peers.entry(node).or_default().is_awaited = true;
+        table.peers.entry(node).or_default().holds_lease = true;
     }
 
-    /// Returns when every awaited peer shows the log up to `index`. If writes have stopped waiting for a peer, the leader must `confirm` that
-    /// it still leads. Otherwise, the peer may answer clients because another leader waits for it. If `confirm` had to wait for a majority,
-    /// writes wait for all peers again, because they may have continued alone.
-    pub(crate) async fn wait_shown<C, E>(
+    /// Returns when every lease holder has applied the log up to `index`. If a lease has expired instead, this node must `confirm` that it
+    /// still leads, because another leader could have renewed that lease. If `confirm` had to wait for a quorum, all members count as holders again.
+    pub(crate) async fn wait_for_lease_holders<C, E>(
         &self,
         index: u64,
         confirm: impl Fn() -> C,
@@ -195,31 +201,31 @@ impl Peers {
     where
         C: Future<Output = Result<(), E>>,
     {
-        // Twice is enough: in the meantime, a peer that had continued alone has heard of the leader from others.
+        // Twice is enough: by then, a peer that served reads without a leader has learned of this one from the others.
         for _ in 0..2 {
-            let Some(given_up) = self.wait_applied(index).await else {
+            let Some(expirations) = self.wait_applied(index).await else {
                 break;
             };
             confirm().await?;
             let mut table = self.table.lock();
-            table.confirmed = table.confirmed.max(given_up);
+            table.confirmed_expirations = table.confirmed_expirations.max(expirations);
         }
         Ok(())
     }
 
-    /// Returns when every awaited peer shows the log up to `index`. That takes at most `Patience::of_writes`. Returns the number of peers given
-    /// up so far if the leader has to confirm that it still leads.
+    /// Waits for the holders, at most for `LeaseTimeouts::write_wait`. Returns `expirations` if this node must confirm that it still leads.
     async fn wait_applied(&self, index: u64) -> Option<u64> {
         let mut until = Instant::now() + LATE_AFTER;
         loop {
             let reached = self.table.lock().wait_for(index);
             let Some(reached) = reached else {
                 let table = self.table.lock();
-                return (table.confirmed < table.given_up).then_some(table.given_up);
+                return (table.confirmed_expirations < table.expirations)
+                    .then_some(table.expirations);
             };
             if timeout_at(until, reached).await.is_err() {
-                let patience = self.patience.of_writes() - LATE_AFTER;
-                until = self.table.lock().note_late(index, patience);
+                let expires_in = self.timeouts.write_wait() - LATE_AFTER;
+                until = self.table.lock().note_late(index, expires_in);
             }
         }
     }
@@ -231,18 +237,18 @@ impl Peers {
         };
         peer.is_silent = false;
         peer.report = Some(PeerReport { report, heard: now, connected: true });
-        peer.show(report.applied_index);
-        // Releases before 0.3 do not ask the leader to wait for them again, and answer clients anyway.
+        peer.note_applied(report.applied_index);
+        // Releases before 0.3 never ask for a lease, and serve reads anyway.
         let asks = peer.about.as_ref().is_some_and(|it| it.name.is_some());
-        let returns = !asks && peer.goal <= peer.shown;
-        peer.is_awaited = !report.stopped && (peer.is_awaited || returns);
+        let returns = !asks && peer.missed_up_to <= peer.applied;
+        peer.holds_lease = !report.stopped && (peer.holds_lease || returns);
         if report.stopped {
             peer.late.clear();
         }
         table.wake();
     }
 
-    /// A broken stream says nothing about what the peer shows to clients, so writes still wait for it.
+    /// A broken stream does not end a lease, so writes still wait for the peer.
     fn disconnect(&self, node: u64, connection: u64) {
         if let Some(peer) = self.table.lock().connected(node, connection) {
             peer.connection = None;
@@ -254,9 +260,9 @@ impl Peers {
 }
 
 impl Peer {
-    fn show(&mut self, index: u64) {
-        self.shown = self.shown.max(index);
-        while self.late.front().is_some_and(|it| it.index <= self.shown) {
+    fn note_applied(&mut self, index: u64) {
+        self.applied = self.applied.max(index);
+        while self.late.front().is_some_and(|it| it.index <= self.applied) {
             self.late.pop_front();
         }
     }
@@ -269,16 +275,16 @@ impl Table {
         (peer.connection == Some(connection)).then_some(peer)
     }
 
-    /// The lowest index that all awaited peers show; `u64::MAX` if there are none.
-    fn shown_everywhere(&self) -> u64 {
-        let awaited = self.peers.values().filter(|peer| peer.is_awaited);
-        awaited.map(|peer| peer.shown).min().unwrap_or(u64::MAX)
+    /// The highest index that all holders have applied. Without holders, that is every index.
+    fn applied_by_all_holders(&self) -> u64 {
+        let holders = self.peers.values().filter(|peer| peer.holds_lease);
+        holders.map(|peer| peer.applied).min().unwrap_or(u64::MAX)
     }
 
-    /// Returns `None` if all awaited peers show the log up to `index`.
+    /// Returns `None` if all holders have applied the log up to `index`.
     fn wait_for(&mut self, index: u64) -> Option<oneshot::Receiver<()>> {
-        self.newest = self.newest.max(index);
-        if index <= self.shown_everywhere() {
+        self.newest_write = self.newest_write.max(index);
+        if index <= self.applied_by_all_holders() {
             return None;
         }
         let (sender, reached) = oneshot::channel();
@@ -286,26 +292,26 @@ impl Table {
         Some(reached)
     }
 
-    /// Records which peers are late with `index`, and gives up those that still lack a write after `patience`. Returns when to look again.
-    fn note_late(&mut self, index: u64, patience: Duration) -> Instant {
+    /// Records which holders are late with `index`, and drops those whose lease has expired. Returns when to look again.
+    fn note_late(&mut self, index: u64, expires_in: Duration) -> Instant {
         let now = Instant::now();
         let mut look_again = now + LATE_AFTER;
         for (node, peer) in &mut self.peers {
-            if index <= peer.shown || !peer.is_awaited {
+            if index <= peer.applied || !peer.holds_lease {
                 continue;
             }
             if peer.late.back().is_none_or(|last| last.index < index) {
-                let until = now + patience;
-                peer.late.push_back(Late { index, until });
+                let until = now + expires_in;
+                peer.late.push_back(LateWrite { index, until });
             }
             let until = peer.late.front().map_or(now, |first| first.until);
             look_again = look_again.min(until);
             if until <= now {
-                peer.is_awaited = false;
+                peer.holds_lease = false;
                 peer.late.clear();
-                peer.goal = self.newest;
-                self.given_up += 1;
-                let behind = index - peer.shown;
+                peer.missed_up_to = self.newest_write;
+                self.expirations += 1;
+                let behind = index - peer.applied;
                 tracing::warn!(node, behind, "writes no longer wait for a node that is late");
             }
         }
@@ -314,7 +320,7 @@ impl Table {
     }
 
     fn wake(&mut self) {
-        let everywhere = self.shown_everywhere();
+        let everywhere = self.applied_by_all_holders();
         while let Some(first) = self.waiting.first_entry()
             && *first.key() <= everywhere
         {
@@ -349,7 +355,7 @@ impl Connection {
         let Some(peer) = table.connected(self.node, self.connection) else {
             return true;
         };
-        if index > peer.shown {
+        if index > peer.applied {
             return true;
         }
         let (first, last) = peer.lacked.get_or_insert((now, now));

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::peers::Peers;
 use super::reports::{About, AppliedReport};
-use crate::contact::Patience;
+use crate::read_lease::LeaseTimeouts;
 
 fn at(applied_index: u64) -> AppliedReport {
     AppliedReport {
@@ -23,7 +23,7 @@ fn at(applied_index: u64) -> AppliedReport {
 
 /// The leader of a new term, with two other members.
 fn leader() -> Arc<Peers> {
-    let peers = Peers::new(Patience::new(Duration::from_millis(150)));
+    let peers = Peers::new(LeaseTimeouts::new(Duration::from_millis(150)));
     peers.begin_term(1, Instant::now(), || vec![2, 3]);
     peers
 }
@@ -42,13 +42,13 @@ async fn confirmations(peers: &Peers, index: u64) -> u64 {
         count.fetch_add(1, Ordering::Relaxed);
         ready(Ok::<(), ()>(()))
     };
-    peers.wait_shown(index, confirm).await.unwrap();
+    peers.wait_for_lease_holders(index, confirm).await.unwrap();
     count.into_inner()
 }
 
 #[tokio::test(start_paused = true)]
 async fn without_other_members_a_write_does_not_wait() {
-    let peers = Peers::new(Patience::new(Duration::from_millis(150)));
+    let peers = Peers::new(LeaseTimeouts::new(Duration::from_millis(150)));
     peers.begin_term(1, Instant::now(), Vec::new);
     assert_eq!(wait(&peers, 7).await, 0);
 }
@@ -90,19 +90,19 @@ async fn a_late_node_learns_it_long_before_writes_stop_waiting() {
         async move { wait(&peers, 7).await }
     });
     sleep(Duration::from_millis(50)).await;
-    assert!(peers.awaits(3, 1));
+    assert!(peers.renews_lease(3, 1));
     sleep(Duration::from_millis(60)).await;
-    assert!(peers.awaits(2, 1) && !peers.awaits(3, 1));
-    assert!(peers.awaits(3, 2), "a new term begins with all members");
+    assert!(peers.renews_lease(2, 1) && !peers.renews_lease(3, 1));
+    assert!(peers.renews_lease(3, 2), "a new term begins with all members");
     sleep(Duration::from_millis(100)).await;
     // A write that begins now waits no longer than the first one.
     assert!(wait(&peers, 8).await <= 300);
     assert!(first.await.unwrap() <= 501);
 
     three.report(at(7));
-    assert!(!peers.awaits(3, 1), "the second write was not waited for");
+    assert!(!peers.renews_lease(3, 1), "the second write was not waited for");
     three.report(at(8));
-    assert!(peers.awaits(3, 1), "it lacks nothing now");
+    assert!(peers.renews_lease(3, 1), "it lacks nothing now");
 }
 
 #[tokio::test(start_paused = true)]
@@ -112,12 +112,12 @@ async fn a_node_that_is_only_a_little_late_still_counts() {
     let three = peers.connect(3);
     let (waited, ()) = tokio::join!(wait(&peers, 7), async {
         sleep(Duration::from_millis(300)).await;
-        peers.count(3);
-        assert!(!peers.awaits(3, 1), "it must show the write first");
+        peers.grant_lease(3);
+        assert!(!peers.renews_lease(3, 1), "it must show the write first");
         three.report(at(7));
     });
     assert_eq!(waited, 300);
-    assert!(peers.awaits(3, 1));
+    assert!(peers.renews_lease(3, 1));
 }
 
 #[tokio::test(start_paused = true)]
@@ -125,9 +125,9 @@ async fn writes_wait_again_for_a_node_that_asks_for_it() {
     let peers = leader();
     peers.connect(2).report(at(100));
     assert_eq!(confirmations(&peers, 7).await, 1);
-    assert!(!peers.awaits(3, 1));
-    peers.count(3);
-    assert!(peers.awaits(3, 1));
+    assert!(!peers.renews_lease(3, 1));
+    peers.grant_lease(3);
+    assert!(peers.renews_lease(3, 1));
     assert_eq!(wait(&peers, 8).await, 500);
     assert_eq!(confirmations(&peers, 9).await, 0);
 }
@@ -137,7 +137,7 @@ async fn a_leader_that_cannot_confirm_its_leadership_acknowledges_nothing() {
     let peers = leader();
     peers.connect(2).report(at(100));
     for _ in 0..2 {
-        let unconfirmed = peers.wait_shown(7, || ready(Err(())));
+        let unconfirmed = peers.wait_for_lease_holders(7, || ready(Err(())));
         assert!(unconfirmed.await.is_err(), "also for the next write");
     }
     assert_eq!(confirmations(&peers, 7).await, 1);
@@ -155,7 +155,7 @@ async fn after_a_loss_of_contact_a_write_waits_again_for_every_member() {
         Ok::<(), ()>(())
     };
     let began = Instant::now();
-    peers.wait_shown(7, confirm).await.unwrap();
+    peers.wait_for_lease_holders(7, confirm).await.unwrap();
     let waited = began.elapsed().as_millis();
     assert!((3_000..3_010).contains(&waited), "{waited}");
 }
@@ -172,11 +172,11 @@ async fn writes_wait_again_for_an_older_release_once_it_lacks_nothing() {
     });
     assert_eq!(wait(&peers, 7).await, 500);
     old.report(at(6));
-    assert!(!peers.awaits(3, 1));
+    assert!(!peers.renews_lease(3, 1));
     old.report(at(7));
     new.report(at(7));
-    assert!(peers.awaits(3, 1));
-    assert!(!peers.awaits(4, 1), "it has not asked");
+    assert!(peers.renews_lease(3, 1));
+    assert!(!peers.renews_lease(4, 1), "it has not asked");
 }
 
 #[tokio::test(start_paused = true)]
@@ -205,15 +205,15 @@ async fn a_node_that_shows_each_write_a_little_late_is_never_given_up() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn heartbeats_say_when_no_majority_answers_the_leader() {
+async fn heartbeats_say_when_no_quorum_answers_the_leader() {
     let peers = leader();
     sleep(Duration::from_millis(300)).await;
-    assert!(peers.has_majority(1));
+    assert!(peers.has_quorum(1));
     sleep(Duration::from_millis(100)).await;
-    assert!(!peers.has_majority(1));
-    assert!(peers.has_majority(2), "a quorum has just elected it");
+    assert!(!peers.has_quorum(1));
+    assert!(peers.has_quorum(2), "a quorum has just elected it");
     peers.begin_term(1, Instant::now(), || vec![2, 3]);
-    assert!(peers.has_majority(1));
+    assert!(peers.has_quorum(1));
 }
 
 #[tokio::test(start_paused = true)]
@@ -266,7 +266,7 @@ async fn raft_learns_late_that_a_follower_lacks_applied_entries() {
 
 #[tokio::test(start_paused = true)]
 async fn raft_pauses_longer_before_it_reconnects_to_a_silent_follower() {
-    let peers = Peers::new(Patience::new(Duration::from_millis(150)));
+    let peers = Peers::new(LeaseTimeouts::new(Duration::from_millis(150)));
     peers.connect(2).report(AppliedReport::default());
     assert_eq!(peers.reconnect_interval(2), Duration::from_millis(10));
 

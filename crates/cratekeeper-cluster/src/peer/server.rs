@@ -137,12 +137,12 @@ struct PeerCalls {
 impl PeerCalls {
     /// For calls in which members change or read something through the leader. If this node leads, an unknown caller was removed. If it
     /// does not lead, the caller may know more: this node may have just started and not know its members yet. Nor does a leader without a
-    /// majority know who has joined.
+    /// quorum know who has joined.
     fn for_member<T>(&self, call: &Request<T>) -> Result<&MemberState, Status> {
         let joined = self.host.joined()?;
         match caller(call)? {
             Caller { member: true, .. } => Ok(joined),
-            Caller { node, .. } if joined.leads_since(0) && !self.host.contact.is_silent() => {
+            Caller { node, .. } if joined.leads_since(0) && !self.host.lease.is_silent() => {
                 Err(not_a_member(node))
             }
             Caller { .. } => {
@@ -174,7 +174,7 @@ impl Peer for PeerCalls {
         call: Request<Streaming<pb::AppendRequest>>,
     ) -> Result<Response<Self::AppendStream>, Status> {
         let raft = self.host.joined()?.raft.clone();
-        self.host.contact.note_reached();
+        self.host.lease.note_reached();
         let mut life = interval(REPORT_INTERVAL);
         life.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let unanswered = Arc::<AtomicUsize>::default();
@@ -203,7 +203,7 @@ impl Peer for PeerCalls {
         call: Request<pb::AppendRequest>,
     ) -> Result<Response<pb::AppendReply>, Status> {
         let message = call.into_inner();
-        let (is_awaited, without_majority) = (message.awaited, message.without_majority);
+        let (renews_lease, without_majority) = (message.awaited, message.without_majority);
         let (time_ms, waits_for_disk) = (message.time_ms, message.waits_for_disk);
         let request = append_from_pb(message).map_err(malformed)?;
         let joined = self.host.joined()?;
@@ -217,13 +217,13 @@ impl Peer for PeerCalls {
             if is_from_new_leader(&request) {
                 self.host.delays.note(Delay::Election);
             }
-            if is_awaited == Some(false) {
-                self.host.contact.lose();
+            if renews_lease == Some(false) {
+                self.host.lease.revoke();
             }
             if let Some(time_ms) = time_ms {
                 joined.requests.hear_time(time_ms);
             }
-            self.host.contact.hear(Duration::ZERO);
+            self.host.lease.on_heartbeat(Duration::ZERO);
         }
         if !self.host.has_room_for(&request.entries) {
             return Err(Status::resource_exhausted("the disk is almost full"));
@@ -276,7 +276,7 @@ impl Peer for PeerCalls {
     ) -> Result<Response<Self::SnapshotStream>, Status> {
         let joined = self.host.joined()?;
         // In an idle cluster, the leader opens no append stream before the snapshot is installed.
-        self.host.contact.note_reached();
+        self.host.lease.note_reached();
         let Ok(turn) = self.host.receiving.clone().try_lock_owned() else {
             return Err(Status::unavailable("already receiving another snapshot"));
         };
@@ -328,19 +328,19 @@ impl Peer for PeerCalls {
         let joined = self.for_member(&call)?;
         // Otherwise, a node that has led since its start would be unready for a moment after it has transferred leadership.
         if joined.leads_since(0) {
-            self.host.contact.note_reached();
+            self.host.lease.note_reached();
         }
         let span = trace::call_span("ReadIndex", &trace::MetadataExtractor(call.metadata()));
         let deadline = deadline(call.get_ref().remaining_ms);
         let confirmation = match call.get_ref() {
-            pb::ReadIndexRequest { await_me: true, .. } => Confirmation::Awaited,
+            pb::ReadIndexRequest { await_me: true, .. } => Confirmation::WithLease,
             pb::ReadIndexRequest { with_heartbeat: true, .. } => Confirmation::WithHeartbeat,
             _ => Confirmation::Now,
         };
         let node = caller(&call)?.node;
         let asked = joined.requests.read_index(node, confirmation, deadline);
         let outcome = asked.instrument(span).await;
-        let heard = self.host.contact.heard_ago();
+        let heard = self.host.lease.heartbeat_age();
         Ok(Response::new(pb::ReadIndexReply {
             heard_ms_ago: heard.and_then(|heard| heard.as_millis().try_into().ok()),
             term: Some(joined.vote().leader_id.term),
@@ -560,13 +560,13 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
-    use crate::contact::{Contact, Patience};
     use crate::identity::Identity;
     use crate::node_file::NodeFile;
     use crate::peer::host::Invitation;
     use crate::peer::peers::Peers;
     use crate::peer::{Dialer, PeerNetwork};
     use crate::raft_types::Member;
+    use crate::read_lease::{LeaseTimeouts, ReadLease};
 
     fn soon() -> Instant {
         Instant::now() + Duration::from_secs(10)
@@ -578,7 +578,7 @@ mod tests {
         let address = bound.address().to_string();
         let (_applying, progress) = watch::channel(Progress::default());
         let (_reports, condition) = watch::channel(AppliedReport::default());
-        let patience = Patience::new(Duration::from_millis(150));
+        let timeouts = LeaseTimeouts::new(Duration::from_millis(150));
         let host = Arc::new(PeerHost {
             file: Arc::new(Mutex::new(NodeFile::vacant("volume-b"))),
             name: "b".into(),
@@ -587,7 +587,7 @@ mod tests {
             incoming: std::path::PathBuf::new(),
             progress,
             condition,
-            contact: Contact::new(patience),
+            lease: ReadLease::new(timeouts),
             delays: Arc::default(),
             room: watch::Sender::new(crate::disk_space::Room::Enough).subscribe(),
             invitations: watch::Sender::new(None),
@@ -619,7 +619,7 @@ mod tests {
             name: "b".into(),
             role: crate::NodeRole::Voter,
         };
-        let network = PeerNetwork::new(dialer, identity, Peers::new(patience), Arc::default());
+        let network = PeerNetwork::new(dialer, identity, Peers::new(timeouts), Arc::default());
         let why = network.status(2, &member, soon()).await.unwrap_err();
         assert!(why.contains("this node is not in a cluster yet"), "{why}");
 

@@ -25,10 +25,10 @@ use super::reports::AppliedReport;
 use super::server::bind;
 use super::tls::{PeerCertificates, check_peer_certificate, read};
 use crate::cluster_tests::{Place, administrator, create_account, until};
-use crate::contact::{Contact, Patience};
 use crate::identity::Identity;
 use crate::node_file::NodeFile;
 use crate::raft_types::Member;
+use crate::read_lease::{LeaseTimeouts, ReadLease};
 use crate::store::Progress;
 use crate::{Cluster, Failure, NodeOptions, NodeRole, PeerTls};
 
@@ -149,7 +149,7 @@ async fn serve(tls: Option<Arc<PeerCertificates>>) -> Served {
         progress,
         condition,
         delays: Arc::default(),
-        contact: Contact::new(Patience::new(Duration::from_millis(150))),
+        lease: ReadLease::new(LeaseTimeouts::new(Duration::from_millis(150))),
         room: watch::Sender::new(crate::disk_space::Room::Enough).subscribe(),
         invitations: watch::Sender::new(None),
         stopping: stopping.clone(),
@@ -410,7 +410,7 @@ impl Pair {
         let leaf = with(|leaf| leaf.hosts = hosts.to_vec(), CLIENT);
         let files = Files::new(&leaf, &self.authority, &self.authority.pem);
         let dialer = Dialer::new(Some(files.load(CLIENT)));
-        let peers = Peers::new(Patience::new(Duration::from_millis(150)));
+        let peers = Peers::new(LeaseTimeouts::new(Duration::from_millis(150)));
         let network = PeerNetwork::new(dialer, self.second.clone(), peers, Arc::default());
         let (mut client, stamp) = network.client(1, &self.first, Purpose::Commands).unwrap();
         let nothing = futures::stream::empty::<pb::AppendRequest>;

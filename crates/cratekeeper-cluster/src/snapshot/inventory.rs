@@ -1,5 +1,5 @@
-//! The snapshots on this node's disk, in `snapshots/<term>-<leader>-<index>-<random>`. The newest is kept. Older ones are deleted when no
-//! transfer uses them.
+//! The snapshots on this node's disk, in `snapshots/<term>-<leader>-<index>-<random>`. The newest is kept. It replaces the older ones,
+//! except one that a transfer uses. That one stays until the next snapshot or start.
 
 use std::cmp::Ordering;
 use std::fs;

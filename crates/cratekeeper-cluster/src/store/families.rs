@@ -42,7 +42,7 @@ pub(crate) enum Family {
     ///
     /// `package` → sequence of the newest event that these rows include · `package` ‖ 0 ‖ ID → `state.v1.PackageRow`, not for crates ·
     /// `package-version` ‖ 0 ‖ ID ‖ 0 ‖ numbers that equal versions share ‖ 0 ‖ version → `state.v1.PackageReleaseRow` · `package-file` ‖ 0 ‖
-    /// ID ‖ 0 ‖ version ‖ 0 ‖ name → `state.v1.PackageFileRow` · `package-file-name` ‖ 0 ‖ ID ‖ 0 ‖ name ‖ 0 ‖ version → nothing, not for Maven ·
+    /// ID ‖ 0 ‖ version ‖ 0 ‖ name → `state.v1.PackageFileRow` · `package-file-name` ‖ 0 ‖ ID ‖ 0 ‖ name ‖ 0 ‖ version → nothing, if names are unique ·
     /// `package-keep` ‖ 0 ‖ ID ‖ 0 ‖ version or digest → `state.v1.KeepRow` · `package-retired` ‖ 0 ‖ ID ‖ 0 ‖ version → nothing, while it can be restored.
     ///
     /// `public-file` ‖ 0 ‖ stored ID of a public package ‖ 0 ‖ name → `state.v1.PublicFileRow` · `public-removed` ‖ 0 ‖ stored ID ‖ 0 ‖ version →

@@ -30,7 +30,7 @@ use super::upstream_files::UpstreamFiles;
 use super::version_log::VersionLog;
 
 use crate::api::{IndexFile, UpstreamFile};
-use crate::clock::MajorityClock;
+use crate::clock::QuorumClock;
 
 /// What is applied here. It is published after it is written and visible.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -45,7 +45,7 @@ pub(crate) struct State {
     pub(crate) index_files: IndexFiles,
     pub(crate) upstream_files: UpstreamFiles,
     /// The time for verdicts.
-    pub(crate) clock: MajorityClock,
+    pub(crate) clock: QuorumClock,
     pub(crate) search_texts: SearchTexts,
     pub(crate) version_log: Mutex<VersionLog>,
     pub(crate) presented: PresentedCache,
@@ -88,7 +88,7 @@ impl State {
             generations,
             index_files: IndexFiles::new(index_cache_bytes),
             upstream_files: UpstreamFiles::default(),
-            clock: MajorityClock::default(),
+            clock: QuorumClock::default(),
             search_texts: SearchTexts::default(),
             version_log: Mutex::default(),
             presented: PresentedCache::default(),

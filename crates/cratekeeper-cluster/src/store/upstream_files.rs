@@ -22,7 +22,7 @@ use super::error::StorageError;
 use super::folded::{FoldedStream, head};
 use super::generation::Generations;
 use crate::api::{DownloadRules, UpstreamFile, UpstreamTarball};
-use crate::clock::MajorityClock;
+use crate::clock::QuorumClock;
 
 /// Estimated memory of a version next to the file.
 const VERSION_BYTES: usize = 100;
@@ -53,7 +53,7 @@ impl UpstreamFiles {
         &self,
         krate: &UpstreamCrateId,
         parts_search: u64,
-        clock: &MajorityClock,
+        clock: &QuorumClock,
     ) -> Option<Arc<UpstreamFile>> {
         let file = self.files.get(krate)?;
         let is_current = file.next_change_ms.is_none_or(|change| clock.now_ms() < change);
@@ -255,7 +255,7 @@ mod tests {
         for (made, stays) in [(file(false), true), (file(true), false), (offline, false)] {
             files.files.insert(krate.clone(), Arc::new(made), 0);
             files.forget_licensed([&krate]);
-            assert_eq!(files.cached(&krate, 0, &MajorityClock::default()).is_some(), stays);
+            assert_eq!(files.cached(&krate, 0, &QuorumClock::default()).is_some(), stays);
         }
     }
 }

@@ -117,7 +117,7 @@ pub async fn keep_delivering(app: Arc<App>, webhook: Arc<Webhook>) {
 }
 
 fn leads(cluster: &Cluster) -> bool {
-    cluster.is_leader() && cluster.has_majority()
+    cluster.is_leader() && cluster.has_quorum()
 }
 
 async fn deliver(app: &Arc<App>, webhook: &Arc<Webhook>) -> Result<Infallible, End> {
@@ -268,7 +268,7 @@ impl<'a> Delivery<'a> {
     /// Waits until all nodes show what has happened, because receivers may ask any of them about an event.
     async fn show_everywhere(&self) -> Result<(), End> {
         let deadline = Instant::now() + SHOWN_WITHIN;
-        let shown = self.app.cluster.shown_everywhere(deadline).await;
+        let shown = self.app.cluster.wait_visible(deadline).await;
         if shown.is_err() {
             self.must_lead()?;
         }

@@ -37,7 +37,7 @@ impl ClusterWatch {
             let node = Arc::downgrade(app);
             keep_running("cluster_page", self, move |this| this.watch(node.clone()))
         });
-        if !app.cluster.has_majority() {
+        if !app.cluster.has_quorum() {
             return Some(ClusterState::without_majority());
         }
         self.recent()

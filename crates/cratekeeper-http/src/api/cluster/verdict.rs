@@ -38,7 +38,7 @@ pub struct Verdict {
 /// Returns the state of the cluster, and what it means.
 pub async fn examine(app: &App) -> Result<(ClusterStatus, Verdict), ReadError> {
     let mut status = app.cluster.status().await?;
-    if app.cluster.has_majority() {
+    if app.cluster.has_quorum() {
         let verdict = with_majority(&status.members, app.store.troubles(), now_ms());
         return Ok((status, verdict));
     }
