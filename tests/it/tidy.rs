@@ -165,7 +165,7 @@ const CLUSTER_LAYERS: Layers = Layers {
         "api net",
         "disk_condition",
         "certificates clock disk_space identity read_lease",
-        "running_time simulated_calls simulated_disk",
+        "log_index running_time simulated_calls simulated_disk",
     ],
     upward: &[],
 };

@@ -19,6 +19,7 @@ mod identity;
 #[cfg(test)]
 mod image_tests;
 mod leader_task;
+mod log_index;
 mod net;
 mod node;
 mod node_file;

@@ -66,6 +66,7 @@ use crate::api::{
 use crate::clock::millis;
 use crate::disk_condition::DiskCondition;
 use crate::identity::Identity;
+use crate::log_index::LogIndex;
 use crate::node::attended_log::AttendedLog;
 use crate::node::corruption::{corruption_message, while_starting};
 use crate::node::health::Health;
@@ -328,7 +329,7 @@ impl Node {
     }
 
     /// Returns when the state here has applied the log up to `index`, or at `deadline`.
-    pub(crate) async fn wait_applied(&self, index: u64, deadline: Instant) -> bool {
+    pub(crate) async fn wait_applied(&self, index: LogIndex, deadline: Instant) -> bool {
         let mut reached = self.state.progress();
         tokio::time::timeout_at(deadline, reached.wait_for(|here| here.applied >= index))
             .await

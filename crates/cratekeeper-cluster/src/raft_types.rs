@@ -6,6 +6,7 @@ use bytes::Bytes;
 use openraft::raft::VoteRequest;
 
 use crate::api::NodeRole;
+use crate::log_index::LogIndex;
 
 /// What one log entry proposes: an encoded `Append` of the wire crate, kept as bytes so that no node re-encodes it.
 #[derive(Clone, PartialEq, Eq)]
@@ -74,6 +75,13 @@ pub(crate) type Entry = openraft::type_config::alias::EntryOf<TypeConfig>;
 pub(crate) type Membership = openraft::Membership<u64, Member>;
 pub(crate) type StoredMembership = openraft::type_config::alias::StoredMembershipOf<TypeConfig>;
 pub(crate) type SnapshotMeta = openraft::type_config::alias::SnapshotMetaOf<TypeConfig>;
+
+/// The index of an entry, or 0 if there is none.
+impl From<Option<LogId>> for LogIndex {
+    fn from(id: Option<LogId>) -> LogIndex {
+        LogIndex(id.map_or(0, |id| id.index))
+    }
+}
 
 /// The request of a candidate. `predecessor` is a leader that has transferred its leadership, so voters need not wait for its lease to expire.
 /// That holds only for the next term.

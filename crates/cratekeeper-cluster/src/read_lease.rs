@@ -33,6 +33,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::log_index::LogIndex;
 use crate::running_time::timeout_while_running;
 
 pub(crate) const TICK: Duration = Duration::from_millis(50);
@@ -334,12 +335,12 @@ impl ReadLease {
     }
 
     /// Remembers a read index, so that this node still knows what it lacks if the leader fails.
-    pub(crate) fn note_read_index(&self, index: u64) {
-        self.highest_read_index.fetch_max(index, Ordering::AcqRel);
+    pub(crate) fn note_read_index(&self, index: LogIndex) {
+        self.highest_read_index.fetch_max(index.0, Ordering::AcqRel);
     }
 
-    pub(crate) fn highest_read_index(&self) -> u64 {
-        self.highest_read_index.load(Ordering::Acquire)
+    pub(crate) fn highest_read_index(&self) -> LogIndex {
+        LogIndex(self.highest_read_index.load(Ordering::Acquire))
     }
 }
 

@@ -186,7 +186,7 @@ impl Node {
                 disk <= DiskCondition::Low,
                 stays,
                 Reverse(disk),
-                matched.get(voter).copied().unwrap_or(0),
+                matched.get(voter).copied().unwrap_or_default(),
             )
         });
         best.ok_or_else(|| {

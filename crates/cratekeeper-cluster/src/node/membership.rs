@@ -13,6 +13,7 @@ use openraft::raft::Precondition;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::api::{MembershipError, NodeRole};
+use crate::log_index::LogIndex;
 use crate::node::{JoinedNode, Node};
 use crate::peer::{CallError, Change};
 use crate::raft_types;
@@ -45,21 +46,23 @@ impl JoinedNode {
         self.raft.metrics().borrow_watched().membership_config.membership().voter_ids().collect()
     }
 
+    pub(crate) fn last_log_index(&self) -> LogIndex {
+        LogIndex(self.raft.metrics().borrow_watched().last_log_index.unwrap_or(0))
+    }
+
     /// Last log index up to which each node's log is known to match the leader's.
-    pub(crate) fn matched(&self) -> BTreeMap<u64, u64> {
+    pub(crate) fn matched(&self) -> BTreeMap<u64, LogIndex> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let replication = metrics.replication.iter().flatten();
-        replication
-            .map(|(node, matched)| (*node, matched.as_ref().map_or(0, |id| id.index)))
-            .collect()
+        replication.map(|(node, matched)| (*node, LogIndex::from(*matched))).collect()
     }
 
     /// Called on the leader. True if the node is connected and its log is almost complete.
     fn has_caught_up(&self, node: u64) -> bool {
-        let last = self.raft.metrics().borrow_watched().last_log_index;
+        let last = self.last_log_index();
         let close = self.matched().get(&node).is_some_and(|matched| {
-            last.unwrap_or(0).saturating_sub(*matched) <= PROMOTION_LAG_ENTRIES_MAX && *matched > 0
+            matched.lag_behind(last) <= PROMOTION_LAG_ENTRIES_MAX && !matched.is_zero()
         });
         close && self.peers.get(node).is_some_and(|peer| peer.connected)
     }

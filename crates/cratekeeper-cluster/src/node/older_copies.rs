@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::api::Failure;
 use crate::identity::Identity;
+use crate::log_index::LogIndex;
 use crate::node::corruption::while_starting;
 use crate::node::progress::{Progress, RecordAction, in_use, older_copy};
 use crate::node::{JoinedNode, Node};
@@ -55,7 +56,7 @@ impl Node {
             Progress {
                 starts,
                 term: log.term(),
-                index: log.last().map_or(0, |id| id.index),
+                index: log.last().into(),
                 ..Progress::new(identity.node)
             }
         };
@@ -211,7 +212,7 @@ impl Node {
         Ok(Progress {
             starts,
             term,
-            index: applied.map_or(0, |id| id.index).min(synced),
+            index: LogIndex::from(applied).min(synced),
             began: recorder.start.index,
             run: recorder.run,
             disowned: recorder.disowned,

@@ -7,6 +7,7 @@ use std::path::Path;
 use crc32c::crc32c;
 use serde::{Deserialize, Serialize};
 
+use crate::log_index::LogIndex;
 use crate::node::corruption::START_EMPTY;
 
 const FORMAT: u32 = 1;
@@ -22,11 +23,11 @@ pub(crate) struct Progress {
     pub(super) starts: u64,
     pub(super) term: u64,
     /// Last log entry that is committed and was synced here.
-    pub(super) index: u64,
+    pub(super) index: LogIndex,
     /// Last log entry at the newest start. An older copy with more entries than this was used separately. Releases before 0.3 do not write
     /// this and the following numbers.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub(super) began: u64,
+    #[serde(default, skip_serializing_if = "LogIndex::is_zero")]
+    pub(super) began: LogIndex,
     /// Random number of the process that uses the directory.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(super) run: u64,
@@ -57,8 +58,8 @@ impl Progress {
             node,
             starts: 0,
             term: 0,
-            index: 0,
-            began: 0,
+            index: LogIndex(0),
+            began: LogIndex(0),
             run: 0,
             disowned: 0,
         }
@@ -70,7 +71,7 @@ impl Progress {
             return true;
         }
         // The recorded start may be that of an older copy, which the leader refused. It began with fewer entries than this directory has.
-        let began_behind = recorded.began > 0 && recorded.began < self.index;
+        let began_behind = !recorded.began.is_zero() && recorded.began < self.index;
         self.starts < recorded.starts && (!began_behind || self.is_disowned(recorded))
     }
 
@@ -115,7 +116,7 @@ pub(super) fn older_copy(data_dir: &Path, here: &Progress, recorded: &Progress) 
             "the data directory {directory} is an older copy of node {node}: it was started while the node was running with the original, and only the original continued. {GIVE_COPIES_A_STORE} {START_EMPTY}"
         );
     }
-    if here.starts < recorded.starts && recorded.began > 0 && recorded.began < here.index {
+    if here.starts < recorded.starts && !recorded.began.is_zero() && recorded.began < here.index {
         return format!(
             "the data directory {directory} is an older copy of node {node}, but both were used separately: this one ends at log entry {}, and the other one reached entry {}. \
              Each may hold publishes that the other lacks, so keep both. {GIVE_COPIES_A_STORE} {START_EMPTY}",
@@ -149,7 +150,7 @@ mod tests {
     use super::*;
 
     fn progress(starts: u64, term: u64, index: u64) -> Progress {
-        Progress { starts, term, index, ..Progress::new(2) }
+        Progress { starts, term, index: LogIndex(index), ..Progress::new(2) }
     }
 
     #[test]
@@ -162,7 +163,7 @@ mod tests {
             assert!(older.is_behind(&recorded), "{older:?}");
         }
         // An older copy was started with 90 entries, and then refused.
-        let refused = Progress { began: 90, ..recorded };
+        let refused = Progress { began: LogIndex(90), ..recorded };
         assert!(!progress(2, 7, 100).is_behind(&refused));
         assert!(progress(2, 6, 100).is_behind(&refused));
         assert!(progress(2, 7, 90).is_behind(&refused));
@@ -193,7 +194,7 @@ mod tests {
 
     #[test]
     fn the_error_never_calls_a_copy_newer_that_was_used_separately() {
-        let recorded = Progress { began: 13, ..progress(2, 8, 14) };
+        let recorded = Progress { began: LogIndex(13), ..progress(2, 8, 14) };
         let why = older_copy(Path::new("/data"), &progress(1, 7, 73), &recorded);
         for part in ["ends at log entry 73", "reached entry 14", "keep both"] {
             assert!(why.contains(part), "{why}");

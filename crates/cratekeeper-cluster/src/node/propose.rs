@@ -11,6 +11,7 @@ use tokio::time::{Instant, timeout_at};
 use tracing::Instrument;
 
 use crate::api::{CommandOutcome, ExecuteError, Request};
+use crate::log_index::LogIndex;
 use crate::node::JoinedNode;
 use crate::node::decision::DecisionInput;
 use crate::peer::{CallError, Confirmation, MESSAGE_BYTES_MAX, NoQuorum};
@@ -25,7 +26,7 @@ const PROPOSAL_BYTES_MAX: usize = MESSAGE_BYTES_MAX - 64 * 1024;
 pub(crate) struct Completion {
     pub(crate) outcome: CommandOutcome,
     /// Index of its log entry, unless this attempt had nothing to write.
-    pub(crate) log_index: Option<u64>,
+    pub(crate) log_index: Option<LogIndex>,
 }
 
 impl JoinedNode {
@@ -76,10 +77,10 @@ impl JoinedNode {
         &self,
         proposal: Proposal,
         deadline: Instant,
-    ) -> Result<(ApplyOutcome, u64), CallError<ExecuteError>> {
+    ) -> Result<(ApplyOutcome, LogIndex), CallError<ExecuteError>> {
         let writing = self.proposals.write(proposal).instrument(tracing::info_span!("propose"));
         match timeout_at(deadline, writing).await.map_err(|_| ExecuteError::OutcomeUnknown)? {
-            Some(Ok(written)) => Ok((written.response, written.log_id.index)),
+            Some(Ok(written)) => Ok((written.response, LogIndex(written.log_id.index))),
             // Nothing was appended.
             Some(Err(ClientWriteError::ForwardToLeader(_))) => {
                 Err(CallError::NotLeader(self.leader()))
@@ -113,7 +114,7 @@ impl JoinedNode {
         confirmation: Confirmation,
         apply_timeout: Option<Duration>,
         deadline: Instant,
-    ) -> Result<u64, CallError<NoQuorum>> {
+    ) -> Result<LogIndex, CallError<NoQuorum>> {
         if !self.raft.is_leader() {
             return Err(CallError::NotLeader(self.leader()));
         }
@@ -130,7 +131,7 @@ impl JoinedNode {
                 }
                 Err(_) => return Err(NoQuorum.into()),
             };
-            let index = linearizer.read_log_id().index();
+            let index = LogIndex(linearizer.read_log_id().index());
             match linearizer.try_await_ready(&self.raft, apply_timeout).await {
                 Ok(_) => Ok(index),
                 Err(_) => Err(NoQuorum.into()),

@@ -8,6 +8,7 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
 use crate::api::Delay;
+use crate::log_index::LogIndex;
 use crate::node::gauges::age;
 use crate::node::leader::Search;
 use crate::node::visible::LEADER_APPLY_TIMEOUT;
@@ -193,13 +194,12 @@ impl JoinedNode {
 impl Node {
     /// True if this node has applied everything that it knows to be in the log of a quorum.
     fn has_applied_known_commits(&self, member: &JoinedNode) -> bool {
-        let committed =
-            member.raft.metrics().borrow_watched().cluster_committed.map_or(0, |id| id.index);
+        let committed = LogIndex::from(member.raft.metrics().borrow_watched().cluster_committed);
         committed.max(self.host.lease.highest_read_index()) <= self.state.applied()
     }
 
     /// Returns true when this node has applied the log up to `index`. If that takes long, it gives up its lease.
-    async fn keep_up_with(&self, index: u64, asked: Instant, deadline: Instant) -> bool {
+    async fn keep_up_with(&self, index: LogIndex, asked: Instant, deadline: Instant) -> bool {
         let waits_with_leader = asked.elapsed() >= LEADER_APPLY_TIMEOUT
             && self.health.writes.longest_wait() >= APPLY_TIMEOUT;
         if self.wait_applied(index, Instant::now() + APPLY_TIMEOUT).await {

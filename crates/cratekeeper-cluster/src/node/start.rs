@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use crate::api::{Failure, MembershipError, NodeOptions, Start, StartError};
 use crate::delays::Delays;
 use crate::disk_space;
+use crate::log_index::LogIndex;
 use crate::node::corruption::while_starting;
 use crate::node::feature_level;
 use crate::node::health::Health;
@@ -152,7 +153,7 @@ impl Node {
     pub(crate) async fn snapshot(self: &Arc<Node>) -> Result<u64, MembershipError> {
         let member = self.member().ok_or(MembershipError::NoLeader)?;
         let refused = |error: &dyn std::error::Error| MembershipError::Refused(error.to_string());
-        let wanted = self.state.applied();
+        let LogIndex(wanted) = self.state.applied();
         let asked = Instant::now();
         let deadline = asked + SNAPSHOT_TIMEOUT;
         let index = loop {

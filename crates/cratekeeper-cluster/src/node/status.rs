@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_domain::{StreamId, StreamState};
-use openraft::async_runtime::WatchReceiver;
 use tokio::time::Instant;
 
 use crate::api::{ClusterStatus, HistoryHead, MemberRole, MemberStatus, NodeRole, ReadError};
@@ -91,7 +90,7 @@ impl Node {
         let (voters, members) = (member.voters(), member.members());
         let leader = member.leader().map(|(leader, _)| leader);
         let leads = leader == Some(member.identity.node);
-        let last = member.raft.metrics().borrow_watched().last_log_index.unwrap_or(0);
+        let last = member.last_log_index();
         let own = self.own_report();
         let describe = |(node, at): (u64, crate::raft_types::Member)| {
             let this_node = node == member.identity.node;
@@ -114,7 +113,7 @@ impl Node {
                 leader: leader == Some(node),
                 this_node,
                 sequence: report.map(|report| report.sequence),
-                lag_entries: report.map(|report| last.saturating_sub(report.applied_index)),
+                lag_entries: report.map(|report| report.applied_index.lag_behind(last)),
                 ready: report.map(|report| report.ready).or(leads.then_some(false)),
                 draining: report.is_some_and(|report| report.draining),
                 release: about.as_ref().map(|about| about.release.clone()),

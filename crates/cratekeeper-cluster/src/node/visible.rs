@@ -8,6 +8,7 @@ use tokio::time::Instant;
 use tracing::Instrument;
 
 use crate::api::{ExecuteError, Request};
+use crate::log_index::LogIndex;
 use crate::node::{JoinedNode, Node};
 use crate::peer::{CallError, Confirmation, NoQuorum, ReadIndex};
 
@@ -29,7 +30,7 @@ impl JoinedNode {
     pub(crate) async fn wait_visible(
         &self,
         request: &Request,
-        index: u64,
+        index: LogIndex,
         deadline: Instant,
     ) -> Result<(), ExecuteError> {
         if can_lag(&request.command) {
@@ -38,7 +39,11 @@ impl JoinedNode {
         self.wait_visible_up_to(index, deadline).await
     }
 
-    async fn wait_visible_up_to(&self, index: u64, deadline: Instant) -> Result<(), ExecuteError> {
+    async fn wait_visible_up_to(
+        &self,
+        index: LogIndex,
+        deadline: Instant,
+    ) -> Result<(), ExecuteError> {
         match self.quorum_age() {
             Some(age) if !self.peers.is_quorum_overdue(age) => self.begin_term(age),
             _ => self.confirm_term(deadline).await?,

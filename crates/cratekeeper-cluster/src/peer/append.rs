@@ -23,6 +23,7 @@ use super::identity::Stamp;
 use super::peers::Connection;
 use super::reports::{About, AppliedReport};
 use crate::disk_condition::{DISK_WAIT_MAX, DiskCondition};
+use crate::log_index::LogIndex;
 use crate::raft_types::TypeConfig;
 
 /// Maximum size of a message, unless a single entry is larger.
@@ -164,7 +165,7 @@ impl Session {
                 let result = append_result_from_pb(&result)
                     .map_err(|error| Status::data_loss(error.to_string()))?;
                 if let Err(AppendError::Conflict { log_id, .. }) = &result
-                    && !self.connection.accepts_conflict(log_id.index, Instant::now())
+                    && !self.connection.accepts_conflict(LogIndex(log_id.index), Instant::now())
                 {
                     let why = "the follower lacks entries that it has applied";
                     return Err(Status::unavailable(why));
@@ -177,7 +178,7 @@ impl Session {
                 }
                 self.connection.hear_clock(applied.time_ms);
                 self.connection.report(AppliedReport {
-                    applied_index: applied.index,
+                    applied_index: LogIndex(applied.index),
                     sequence: applied.sequence,
                     ready: applied.ready,
                     draining: applied.draining,

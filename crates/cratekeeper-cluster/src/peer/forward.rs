@@ -18,6 +18,7 @@ use super::dial::{Purpose, describe, never_sent, within};
 use super::host::{CallError, Change, Confirmation, LeaderSighting, NoQuorum, ReadIndex};
 use super::trace;
 use crate::disk_condition::DiskCondition;
+use crate::log_index::LogIndex;
 use crate::raft_types::Member;
 use crate::raft_types::convert::{member_from_pb, member_to_pb};
 use crate::{
@@ -95,7 +96,7 @@ impl PeerNetwork {
         let reply = self.ask(node, at, confirmation, deadline).await?;
         match reply.outcome {
             Some(Outcome::Index(index)) => {
-                Ok(ReadIndex { index, has_lease: reply.awaited.unwrap_or(true) })
+                Ok(ReadIndex { index: LogIndex(index), has_lease: reply.awaited.unwrap_or(true) })
             }
             Some(Outcome::NotLeader(leader)) => Err(not_leader(leader)),
             Some(Outcome::NoLeader(_)) | None => Err(NoQuorum.into()),
@@ -431,7 +432,7 @@ pub(super) fn read_index_reply_to_pb(
     use pb::read_index_reply::Outcome;
     let awaited = outcome.as_ref().ok().map(|answer| answer.has_lease);
     let outcome = match outcome {
-        Ok(answer) => Outcome::Index(answer.index),
+        Ok(answer) => Outcome::Index(answer.index.0),
         Err(CallError::NotLeader(leader)) => Outcome::NotLeader(not_leader_to_pb(leader)),
         Err(CallError::Failed(NoQuorum)) => Outcome::NoLeader(pb::Nothing {}),
     };

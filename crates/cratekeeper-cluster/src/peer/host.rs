@@ -20,6 +20,7 @@ use super::slow_disks::NewestVote;
 use crate::delays::Delays;
 use crate::disk_space::Room;
 use crate::identity::Identity;
+use crate::log_index::LogIndex;
 use crate::node_file::NodeFile;
 use crate::raft::Raft;
 use crate::raft_types::{Entry, LogId, Member, Vote};
@@ -44,7 +45,7 @@ pub(crate) enum Confirmation {
 /// What a node must have applied to see everything that was acknowledged before it asked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ReadIndex {
-    pub(crate) index: u64,
+    pub(crate) index: LogIndex,
     /// The node that asked holds a read lease: later writes wait until it has applied them.
     pub(crate) has_lease: bool,
 }

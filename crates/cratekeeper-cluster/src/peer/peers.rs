@@ -14,6 +14,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::reports::{About, AppliedReport, PeerReport};
 use crate::clock::{Clocks, QuorumClock};
+use crate::log_index::LogIndex;
 use crate::read_lease::{LeaseTimeouts, TICK};
 
 /// A holder that has not applied a write after this time is late, and its lease is no longer renewed.
@@ -29,7 +30,7 @@ const LACKING_TIMEOUT: Duration = Duration::from_secs(2);
 /// A write that a holder has not applied in time. At `until`, its lease has expired.
 #[derive(Debug, Clone, Copy)]
 struct LateWrite {
-    index: u64,
+    index: LogIndex,
     until: Instant,
 }
 
@@ -47,11 +48,11 @@ struct Peer {
     /// Oldest first.
     late: VecDeque<LateWrite>,
     /// The peer has applied the log up to this index.
-    applied: u64,
+    applied: LogIndex,
     /// When the peer lacked entries up to `applied`: first, and last.
     lacked: Option<(Instant, Instant)>,
     /// The newest write when the peer's lease expired. Only needed for releases before 0.3.
-    missed_up_to: u64,
+    missed_up_to: LogIndex,
 }
 
 #[derive(Debug, Default)]
@@ -63,13 +64,13 @@ struct Table {
     /// When a quorum last answered this node.
     quorum_acked_at: Option<Instant>,
     /// The highest index a write has waited for.
-    newest_write: u64,
+    newest_write: LogIndex,
     /// How often a lease has expired while a write waited.
     expirations: u64,
     /// The value of `expirations` at which this node last confirmed that it leads.
     confirmed_expirations: u64,
     /// Writes that wait until all holders have applied an index. Each is woken once.
-    waiting: BTreeMap<u64, Vec<oneshot::Sender<()>>>,
+    waiting: BTreeMap<LogIndex, Vec<oneshot::Sender<()>>>,
 }
 
 /// The reports of all peers. Each node has one table, fed by the append streams that it opens while it leads.
@@ -195,7 +196,7 @@ impl Peers {
     /// still leads, because another leader could have renewed that lease. If `confirm` had to wait for a quorum, all members count as holders again.
     pub(crate) async fn wait_for_lease_holders<C, E>(
         &self,
-        index: u64,
+        index: LogIndex,
         confirm: impl Fn() -> C,
     ) -> Result<(), E>
     where
@@ -214,7 +215,7 @@ impl Peers {
     }
 
     /// Waits for the holders, at most for `LeaseTimeouts::write_wait`. Returns `expirations` if this node must confirm that it still leads.
-    async fn wait_applied(&self, index: u64) -> Option<u64> {
+    async fn wait_applied(&self, index: LogIndex) -> Option<u64> {
         let mut until = Instant::now() + LATE_AFTER;
         loop {
             let reached = self.table.lock().wait_for(index);
@@ -260,7 +261,7 @@ impl Peers {
 }
 
 impl Peer {
-    fn note_applied(&mut self, index: u64) {
+    fn note_applied(&mut self, index: LogIndex) {
         self.applied = self.applied.max(index);
         while self.late.front().is_some_and(|it| it.index <= self.applied) {
             self.late.pop_front();
@@ -276,13 +277,13 @@ impl Table {
     }
 
     /// The highest index that all holders have applied. Without holders, that is every index.
-    fn applied_by_all_holders(&self) -> u64 {
+    fn applied_by_all_holders(&self) -> LogIndex {
         let holders = self.peers.values().filter(|peer| peer.holds_lease);
-        holders.map(|peer| peer.applied).min().unwrap_or(u64::MAX)
+        holders.map(|peer| peer.applied).min().unwrap_or(LogIndex::MAX)
     }
 
     /// Returns `None` if all holders have applied the log up to `index`.
-    fn wait_for(&mut self, index: u64) -> Option<oneshot::Receiver<()>> {
+    fn wait_for(&mut self, index: LogIndex) -> Option<oneshot::Receiver<()>> {
         self.newest_write = self.newest_write.max(index);
         if index <= self.applied_by_all_holders() {
             return None;
@@ -293,7 +294,7 @@ impl Table {
     }
 
     /// Records which holders are late with `index`, and drops those whose lease has expired. Returns when to look again.
-    fn note_late(&mut self, index: u64, expires_in: Duration) -> Instant {
+    fn note_late(&mut self, index: LogIndex, expires_in: Duration) -> Instant {
         let now = Instant::now();
         let mut look_again = now + LATE_AFTER;
         for (node, peer) in &mut self.peers {
@@ -311,7 +312,7 @@ impl Table {
                 peer.late.clear();
                 peer.missed_up_to = self.newest_write;
                 self.expirations += 1;
-                let behind = index - peer.applied;
+                let behind = peer.applied.lag_behind(index);
                 tracing::warn!(node, behind, "writes no longer wait for a node that is late");
             }
         }
@@ -350,7 +351,7 @@ impl Connection {
     }
 
     /// Returns whether Raft can learn that the peer has no entry with this index.
-    pub(super) fn accepts_conflict(&self, index: u64, now: Instant) -> bool {
+    pub(super) fn accepts_conflict(&self, index: LogIndex, now: Instant) -> bool {
         let mut table = self.peers.table.lock();
         let Some(peer) = table.connected(self.node, self.connection) else {
             return true;

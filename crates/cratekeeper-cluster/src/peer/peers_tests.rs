@@ -10,11 +10,12 @@ use tokio::time::{Instant, sleep};
 
 use super::peers::Peers;
 use super::reports::{About, AppliedReport};
+use crate::log_index::LogIndex;
 use crate::read_lease::LeaseTimeouts;
 
 fn at(applied_index: u64) -> AppliedReport {
     AppliedReport {
-        applied_index,
+        applied_index: LogIndex(applied_index),
         sequence: applied_index,
         ready: true,
         ..AppliedReport::default()
@@ -42,7 +43,7 @@ async fn confirmations(peers: &Peers, index: u64) -> u64 {
         count.fetch_add(1, Ordering::Relaxed);
         ready(Ok::<(), ()>(()))
     };
-    peers.wait_for_lease_holders(index, confirm).await.unwrap();
+    peers.wait_for_lease_holders(LogIndex(index), confirm).await.unwrap();
     count.into_inner()
 }
 
@@ -137,7 +138,7 @@ async fn a_leader_that_cannot_confirm_its_leadership_acknowledges_nothing() {
     let peers = leader();
     peers.connect(2).report(at(100));
     for _ in 0..2 {
-        let unconfirmed = peers.wait_for_lease_holders(7, || ready(Err(())));
+        let unconfirmed = peers.wait_for_lease_holders(LogIndex(7), || ready(Err(())));
         assert!(unconfirmed.await.is_err(), "also for the next write");
     }
     assert_eq!(confirmations(&peers, 7).await, 1);
@@ -155,7 +156,7 @@ async fn after_a_loss_of_contact_a_write_waits_again_for_every_member() {
         Ok::<(), ()>(())
     };
     let began = Instant::now();
-    peers.wait_for_lease_holders(7, confirm).await.unwrap();
+    peers.wait_for_lease_holders(LogIndex(7), confirm).await.unwrap();
     let waited = began.elapsed().as_millis();
     assert!((3_000..3_010).contains(&waited), "{waited}");
 }
@@ -250,12 +251,12 @@ async fn a_peer_that_reports_no_release_runs_the_first_one() {
 async fn raft_learns_late_that_a_follower_lacks_applied_entries() {
     let peers = leader();
     let two = peers.connect(2);
-    assert!(two.accepts_conflict(7, Instant::now()), "nothing is known");
+    assert!(two.accepts_conflict(LogIndex(7), Instant::now()), "nothing is known");
     two.report(at(7));
-    assert!(two.accepts_conflict(8, Instant::now()));
+    assert!(two.accepts_conflict(LogIndex(8), Instant::now()));
     for _ in 0..2 {
         let begun = Instant::now();
-        while !peers.connect(2).accepts_conflict(7, Instant::now()) {
+        while !peers.connect(2).accepts_conflict(LogIndex(7), Instant::now()) {
             sleep(Duration::from_millis(100)).await;
         }
         assert_eq!(begun.elapsed().as_millis(), 2000);

@@ -4,12 +4,13 @@ use cratekeeper_domain::FIRST_LEVEL;
 use tokio::time::Instant;
 
 use crate::disk_condition::DiskCondition;
+use crate::log_index::LogIndex;
 
 /// How far a node has applied the log, and its condition, as reported by the node itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct AppliedReport {
     /// Index of the newest log entry applied.
-    pub(crate) applied_index: u64,
+    pub(crate) applied_index: LogIndex,
     /// Sequence of the newest event.
     pub(crate) sequence: u64,
     /// The node answers clients.

@@ -524,7 +524,7 @@ impl Answering {
         let progress = *self.progress.borrow_and_update();
         let report = *self.condition.borrow_and_update();
         pb::Applied {
-            index: progress.applied,
+            index: progress.applied.0,
             sequence: progress.sequence,
             ready: report.ready,
             draining: report.draining,

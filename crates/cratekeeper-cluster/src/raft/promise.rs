@@ -11,15 +11,16 @@ use bytes::Bytes;
 use cratekeeper_wire::pb::peer as pb;
 
 use super::frame::{decode_frame, encode_frame};
+use crate::log_index::LogIndex;
 use crate::raft_types::convert;
 use crate::raft_types::{LogId, Vote};
 use crate::store::write_durably;
 
 /// Returns the term of the vote and the index of the last entry that the log in `data_dir` has synced.
-pub(crate) fn promised(data_dir: &Path) -> io::Result<(u64, u64)> {
+pub(crate) fn promised(data_dir: &Path) -> io::Result<(u64, LogIndex)> {
     let DurabilityPromise { vote, last } =
         PromiseFile::open(&data_dir.join(PROMISE_FILE))?.promised;
-    Ok((vote.map_or(0, |vote| vote.leader_id.term), last.map_or(0, |id| id.index)))
+    Ok((vote.map_or(0, |vote| vote.leader_id.term), last.into()))
 }
 
 /// Returns the last entry that the log in `data_dir` has synced, and whether that is certain. An unreadable slot may have been the newer one.

@@ -21,6 +21,7 @@ use prost::Message;
 use crate::delays::Delays;
 use crate::disk_condition::PendingWrites;
 use crate::disk_space::bytes_below;
+use crate::log_index::LogIndex;
 use crate::raft_types::convert;
 use crate::raft_types::{
     ApplyOutcome, Entry, LogId, Membership, SnapshotMeta, StoredMembership, TypeConfig,
@@ -103,7 +104,7 @@ impl StateMachine {
         // The caches come first: whoever learns of the progress must not read older data from them.
         self.state.wrote(&changes.streams)?;
         self.state.upstream_files.forget_licensed(&changes.licensed);
-        self.state.advance(Progress { applied: last.index, sequence: head.sequence });
+        self.state.advance(Progress { applied: LogIndex(last.index), sequence: head.sequence });
         measure(started, answers.len(), changes.events_by_kind);
 
         point!("apply-before-answers");

@@ -112,7 +112,7 @@ mod tests {
         let state = State::open(directory.path(), 10, 1 << 20).expect("opens");
         let mut lookups = 0;
         for sequence in [1, 1, 2, 2] {
-            let applied = sequence;
+            let applied = crate::log_index::LogIndex(sequence);
             state.advance(Progress { applied, sequence });
             let found = state.job(&TokenHash([7; 32]), || {
                 lookups += 1;

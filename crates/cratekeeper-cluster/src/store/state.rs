@@ -31,12 +31,13 @@ use super::version_log::VersionLog;
 
 use crate::api::{IndexFile, UpstreamFile};
 use crate::clock::QuorumClock;
+use crate::log_index::LogIndex;
 
 /// What is applied here. It is published after it is written and visible.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Progress {
     /// Raft index of the newest applied entry.
-    pub(crate) applied: u64,
+    pub(crate) applied: LogIndex,
     pub(crate) sequence: u64,
 }
 
@@ -69,7 +70,7 @@ pub(crate) struct State {
 
 impl State {
     /// Raft index of the newest applied entry.
-    pub(crate) fn applied(&self) -> u64 {
+    pub(crate) fn applied(&self) -> LogIndex {
         self.progress.borrow().applied
     }
 
@@ -428,8 +429,5 @@ impl State {
 }
 
 fn progress_of(generation: &Generation) -> Result<Progress, StorageError> {
-    Ok(Progress {
-        applied: generation.applied()?.map_or(0, |id| id.index),
-        sequence: generation.head()?.sequence,
-    })
+    Ok(Progress { applied: generation.applied()?.into(), sequence: generation.head()?.sequence })
 }
