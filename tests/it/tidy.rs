@@ -170,6 +170,22 @@ const CLUSTER_LAYERS: Layers = Layers {
     upward: &[],
 };
 
+const PEER_LAYERS: Layers = Layers {
+    folder: "crates/cratekeeper-cluster/src/peer",
+    lines: &[
+        "server",
+        "admission execution",
+        "downloads forward slow_disks",
+        "client",
+        "append commands forward_encoding snapshot",
+        "dial host peers",
+        "accept",
+        "tls",
+        "connection encoding identity newest_vote refusals reports tls_faults trace",
+    ],
+    upward: &[],
+};
+
 const CLIENT_LAYERS: Layers = Layers {
     folder: "crates/cratekeeper-client/src",
     lines: &[
@@ -263,6 +279,7 @@ const HTTP_LAYERS: Layers = Layers {
 #[test]
 fn modules_of_the_cluster_use_only_those_below_them() {
     CLUSTER_LAYERS.assert_kept();
+    PEER_LAYERS.assert_kept();
 }
 
 #[test]

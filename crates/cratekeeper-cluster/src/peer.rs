@@ -1,4 +1,11 @@
-//! Communication between nodes, over gRPC.
+//! Communication between nodes, over gRPC. Each layer uses only those below it:
+//!
+//! 1. `server` answers calls, with `admission` for joining nodes and `execution` for forwarded commands.
+//! 2. `forward`, `downloads` and `slow_disks` make the calls that are not openraft's own.
+//! 3. `client` is openraft's network.
+//! 4. `append`, `commands` and `snapshot` are the three kinds of streams. `forward_encoding` has the messages of forwarded calls.
+//! 5. `host` is what the service needs from this node, and `peers` what a leader knows about the others.
+//! 6. The rest encodes Raft's messages, and opens and secures connections.
 
 mod accept;
 mod admission;
@@ -9,9 +16,12 @@ mod connection;
 mod dial;
 mod downloads;
 mod encoding;
+mod execution;
 mod forward;
+mod forward_encoding;
 mod host;
 mod identity;
+mod newest_vote;
 mod peers;
 #[cfg(test)]
 mod peers_tests;
@@ -33,9 +43,10 @@ pub(crate) use host::{
     PeerRequests, ReadIndex,
 };
 pub(crate) use identity::Stamp;
+pub(crate) use newest_vote::NewestVote;
 pub(crate) use peers::Peers;
 pub(crate) use reports::{About, AppliedReport};
 pub(crate) use server::bind;
-pub(crate) use slow_disks::{EarlyVote, NewestVote};
+pub(crate) use slow_disks::EarlyVote;
 pub(crate) use tls::PeerCertificates;
 pub use tls::check_peer_certificate;

@@ -3,7 +3,7 @@
 pub(crate) mod convert;
 
 use bytes::Bytes;
-use openraft::raft::VoteRequest;
+use openraft::raft::{AppendEntriesRequest, VoteRequest};
 
 use crate::api::NodeRole;
 use crate::log_index::LogIndex;
@@ -93,4 +93,10 @@ pub(crate) fn vote_request(
     let leadership_transfer_from =
         predecessor.filter(|leader| leader.leader_id.term + 1 == vote.leader_id.term);
     VoteRequest { vote, last_log_id, leadership_transfer_from }
+}
+
+/// True if the leader that sends this heartbeat has committed nothing in its term yet. Until then, it cannot confirm reads.
+pub(crate) fn is_from_new_leader(heartbeat: &AppendEntriesRequest<TypeConfig>) -> bool {
+    let term = heartbeat.vote.leader_id.term;
+    heartbeat.leader_commit.is_none_or(|committed| committed.leader_id.term < term)
 }

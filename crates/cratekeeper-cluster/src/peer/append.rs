@@ -15,11 +15,11 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
-use tonic::{Request, Status, Streaming};
+use tonic::{Status, Streaming};
 
 use super::dial::{unreachable, within};
 use super::encoding::{append_result_from_pb, append_to_pb};
-use super::identity::Stamp;
+use super::identity::{Stamp, stamped};
 use super::peers::Connection;
 use super::reports::{About, AppliedReport};
 use crate::disk_condition::{DISK_WAIT_MAX, DiskCondition};
@@ -59,9 +59,7 @@ where
     let input = sleep(delay).map(|()| input).flatten_stream().boxed();
 
     let (requests, outgoing) = mpsc::channel(QUEUED_REQUESTS);
-    let mut call = Request::new(ReceiverStream::new(outgoing));
-    stamp.put(call.metadata_mut());
-    let opening = client.append(call);
+    let opening = client.append(stamped(stamp, ReceiverStream::new(outgoing)));
     let replies = within(Instant::now() + OPEN_TIMEOUT, opening).await;
     let session = Session {
         outgoing: Outgoing { input: Some(input), parts: VecDeque::new(), requests: Some(requests) },

@@ -18,8 +18,8 @@ use openraft::raft::{
 use openraft::{RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::Mutex;
 use tokio::time::Instant;
+use tonic::Status;
 use tonic::transport::Channel;
-use tonic::{Request, Status};
 
 use super::append;
 use super::commands::CommandStream;
@@ -28,15 +28,14 @@ use super::encoding::{
     append_result_from_pb, append_to_pb, transfer_reply_from_pb, transfer_to_pb,
     vote_reply_from_pb, vote_request_to_pb,
 };
-use super::identity::{Stamp, is_not_a_member};
+use super::identity::{Stamp, is_not_a_member, stamped};
 use super::peers::Peers;
-use super::slow_disks::is_from_new_leader;
 use crate::api::Delay;
 use crate::delays::Delays;
 use crate::identity::Identity;
 use crate::peer::snapshot::send::send_snapshot;
 use crate::raft_types::convert::MalformedMessage;
-use crate::raft_types::{Member, TypeConfig, Vote};
+use crate::raft_types::{Member, TypeConfig, Vote, is_from_new_leader};
 use crate::snapshot::Snapshot;
 use crate::snapshot::SnapshotDirectory;
 
@@ -299,12 +298,6 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
         let (peers, node) = (self.network.peers.clone(), self.node);
         Some(Backoff::new(std::iter::repeat_with(move || peers.reconnect_interval(node))))
     }
-}
-
-pub(super) fn stamped<T>(stamp: &Stamp, message: T) -> Request<T> {
-    let mut request = Request::new(message);
-    stamp.put(request.metadata_mut());
-    request
 }
 
 /// The result of a call that this node does not send.

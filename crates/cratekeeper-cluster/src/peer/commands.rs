@@ -5,33 +5,22 @@ use std::collections::{BTreeMap, HashMap};
 use std::future::ready;
 use std::sync::Arc;
 
-use cratekeeper_faults::point;
 use cratekeeper_wire::pb::peer as pb;
 use cratekeeper_wire::pb::peer::peer_client::PeerClient;
-use futures::future::BoxFuture;
-use futures::stream::{BoxStream, FuturesUnordered};
-use futures::{FutureExt, StreamExt};
+use futures::StreamExt;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::AbortOnDropHandle;
 use tonic::transport::Channel;
-use tonic::{Response, Status, Streaming};
-use tracing::Instrument;
+use tonic::{Status, Streaming};
 
-use super::client::{PeerNetwork, stamped};
-use super::dial::{Purpose, describe};
-use super::forward;
-use super::host::{CallError, MemberState, PeerHost};
-use super::identity::Stamp;
+use super::dial::describe;
+use super::identity::{Stamp, stamped};
 use super::trace;
 use crate::raft_types::Member;
 
-/// Maximum number of commands of one node that the leader executes at the same time. More wait in the connection.
-const RUNNING_MAX: usize = 1024;
-
-type Answer = Result<pb::ExecuteReply, Status>;
+pub(super) type Answer = Result<pb::ExecuteReply, Status>;
 
 /// The sender's end of a stream.
 #[derive(Debug)]
@@ -64,45 +53,27 @@ impl Callers {
     }
 }
 
-impl PeerNetwork {
-    /// Sends a command through the stream to `node`, which opens if there is none.
-    pub(super) async fn send_command(
-        &self,
-        node: u64,
-        at: &Member,
-        request: pb::ExecuteRequest,
-    ) -> Result<Response<pb::ExecuteReply>, Status> {
-        let answer = self.command_stream(node, at)?.send(request)?;
-        match answer.await {
-            Ok(answer) => answer.map(Response::new),
-            Err(_) => Err(Status::unknown("the stream of commands has ended")),
-        }
-    }
-
-    fn command_stream(&self, node: u64, at: &Member) -> Result<Arc<CommandStream>, Status> {
-        let mut current = self.commands.lock();
-        if let Some(stream) = &*current
-            && stream.leads_to(node, at)
-        {
-            return Ok(stream.clone());
-        }
-        let trust = self.dialer.trust();
-        let (client, stamp) = self.client(node, at, Purpose::Commands)?;
-        let (commands, callers) = open(client, &stamp);
-        let stream = Arc::new(CommandStream { node, member: at.clone(), trust, commands, callers });
-        // The stream before it ends when all of its commands are answered.
-        *current = Some(stream.clone());
-        Ok(stream)
-    }
-}
-
 impl CommandStream {
-    fn leads_to(&self, node: u64, at: &Member) -> bool {
+    pub(super) fn new(
+        node: u64,
+        member: Member,
+        trust: CancellationToken,
+        client: PeerClient<Channel>,
+        stamp: &Stamp,
+    ) -> CommandStream {
+        let (commands, callers) = open(client, stamp);
+        CommandStream { node, member, trust, commands, callers }
+    }
+
+    pub(super) fn leads_to(&self, node: u64, at: &Member) -> bool {
         let is_open = !self.trust.is_cancelled() && !self.callers.lock().has_ended;
         is_open && self.node == node && self.member == *at
     }
 
-    fn send(&self, request: pb::ExecuteRequest) -> Result<oneshot::Receiver<Answer>, Status> {
+    pub(super) fn send(
+        &self,
+        request: pb::ExecuteRequest,
+    ) -> Result<oneshot::Receiver<Answer>, Status> {
         let (caller, answer) = oneshot::channel();
         let mut callers = self.callers.lock();
         if callers.has_ended {
@@ -171,96 +142,4 @@ async fn pass_on(mut answers: Streaming<pb::NumberedAnswer>, callers: &Mutex<Cal
             }
         }
     }
-}
-
-/// The leader's end of a stream.
-struct Execution {
-    host: Arc<PeerHost>,
-    /// Who sends the commands.
-    node: u64,
-    /// Trust of the connection.
-    trust: CancellationToken,
-    /// `None` when no more commands are accepted.
-    commands: Option<Streaming<pb::NumberedCommand>>,
-    running: FuturesUnordered<BoxFuture<'static, pb::NumberedAnswer>>,
-}
-
-/// Executes the commands of `node`. No more are accepted when the trust of the connection has ended, this node stops, or `node` is no longer a
-/// member. The answers end after those that are already running.
-pub(super) fn answers(
-    host: Arc<PeerHost>,
-    node: u64,
-    trust: CancellationToken,
-    commands: Streaming<pb::NumberedCommand>,
-) -> BoxStream<'static, Result<pb::NumberedAnswer, Status>> {
-    let execution =
-        Execution { host, node, trust, commands: Some(commands), running: FuturesUnordered::new() };
-    futures::stream::unfold(execution, Execution::next).boxed()
-}
-
-impl Execution {
-    async fn next(mut self) -> Option<(Result<pb::NumberedAnswer, Status>, Execution)> {
-        loop {
-            let has_commands = self.commands.is_some();
-            let accepts = has_commands && self.running.len() < RUNNING_MAX;
-            tokio::select! {
-                biased;
-                Some(answer) = self.running.next() => return Some((Ok(answer), self)),
-                () = self.host.stopping.cancelled(), if has_commands => {}
-                () = self.trust.cancelled(), if has_commands => {}
-                command = receive(&mut self.commands), if accepts => {
-                    if let Some(command) = command
-                        && self.is_from_member()
-                    {
-                        self.begin(command);
-                        continue;
-                    }
-                }
-                else => return None,
-            }
-            self.commands = None;
-            return Some((Ok(pb::NumberedAnswer::default()), self));
-        }
-    }
-
-    fn is_from_member(&self) -> bool {
-        let joined = self.host.joined();
-        joined.is_ok_and(|joined| joined.member(self.node).is_some())
-    }
-
-    fn begin(&mut self, command: pb::NumberedCommand) {
-        let (host, number) = (self.host.clone(), command.number);
-        let execute = async move {
-            let span = trace::call_span("Execute", &command.trace);
-            let request = command.request.unwrap_or_default();
-            let answer = match host.joined() {
-                Ok(joined) => execute(joined, request).instrument(span).await,
-                Err(status) => Err(status),
-            };
-            // Nothing was done.
-            answer.unwrap_or_else(|_| forward::execute_reply_to_pb(Err(CallError::NotLeader(None))))
-        };
-        // A command holds locks, so it must continue while answers wait for the connection.
-        let execute = AbortOnDropHandle::new(tokio::spawn(execute));
-        let answer = execute.map(move |reply| pb::NumberedAnswer { number, reply: reply.ok() });
-        self.running.push(answer.boxed());
-    }
-}
-
-async fn receive(
-    commands: &mut Option<Streaming<pb::NumberedCommand>>,
-) -> Option<pb::NumberedCommand> {
-    commands.as_mut()?.message().await.ok()?
-}
-
-/// Executes a command that another node has forwarded.
-pub(super) async fn execute(joined: &MemberState, message: pb::ExecuteRequest) -> Answer {
-    let deadline = forward::deadline(message.remaining_ms);
-    let since = message.since.unwrap_or(u64::MAX);
-    let request = forward::request_from_pb(message)
-        .map_err(|error| Status::invalid_argument(error.to_string()))?;
-    point!("forward-received");
-    let outcome = joined.requests.execute(request, since, deadline).await;
-    point!("forward-before-reply");
-    Ok(forward::execute_reply_to_pb(outcome))
 }

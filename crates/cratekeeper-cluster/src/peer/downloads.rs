@@ -6,8 +6,9 @@ use cratekeeper_wire::pb::peer as pb;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-use super::client::{PeerNetwork, stamped};
+use super::client::PeerNetwork;
 use super::dial::{Purpose, describe, within};
+use super::identity::stamped;
 use crate::api::{LastDownloads, QuestionError};
 use crate::raft_types::Member;
 

@@ -1,38 +1,36 @@
 //! Forwards requests that only the leader can answer. There is at most one hop, and the network layer never sends a request twice.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use cratekeeper_domain::{Actor, Login, RequestId, SessionId, TokenId};
+use cratekeeper_domain::Actor;
 use cratekeeper_wire::pb::peer as pb;
-use cratekeeper_wire::{
-    DecodeError, decode_command, decode_rejection, decode_typed_event, encode_actor,
-    encode_command, encode_rejection, encode_typed_event,
-};
+use cratekeeper_wire::{decode_rejection, encode_actor};
 use tokio::time::Instant;
-use tonic::{Code, Status};
+use tonic::{Code, Response, Status};
 
-use super::client::{PeerNetwork, stamped};
+use super::client::PeerNetwork;
+use super::commands::CommandStream;
 use super::dial::{Purpose, describe, never_sent, within};
+use super::forward_encoding::{
+    execute_reply_from_pb, not_leader, remaining_ms, request_to_pb, status_from_pb,
+};
 use super::host::{CallError, Change, Confirmation, LeaderSighting, NoQuorum, ReadIndex};
+use super::identity::stamped;
 use super::trace;
-use crate::disk_condition::DiskCondition;
 use crate::log_index::LogIndex;
 use crate::raft_types::Member;
-use crate::raft_types::convert::{member_from_pb, member_to_pb};
-use crate::{
-    ClusterStatus, CommandOutcome, ExecuteError, MemberRole, MemberStatus, MembershipError, Request,
-};
+use crate::raft_types::convert::member_from_pb;
+use crate::{ClusterStatus, CommandOutcome, ExecuteError, MembershipError, Request};
 
 /// Extra time for the reply to arrive, because the leader may answer right at its deadline.
 const REPLY_GRACE: Duration = Duration::from_millis(100);
-/// Sent as a fault, because older releases would retry after an unknown outcome.
-const DEFECT: &str = "the entry cannot be applied";
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Each node asks its leader more often than this, even if no answer arrives.
 const ASKED_EVERY: Duration = Duration::from_secs(4);
-/// A single question may be lost with a connection.
+/// A single request may be lost with a connection.
 const UNREACHABLE_AFTER: Duration = Duration::from_secs(2);
 
 /// The record of a node, as another node finds it in its tarball store.
@@ -50,6 +48,36 @@ impl PeerNetwork {
     ) -> Result<CommandOutcome, CallError<ExecuteError>> {
         let sent = self.send_command(node, at, request_to_pb(request, since, deadline));
         self.executed(node, within(deadline + REPLY_GRACE, sent).await)
+    }
+
+    /// Sends a command through the stream to `node`, which opens if there is none.
+    async fn send_command(
+        &self,
+        node: u64,
+        at: &Member,
+        request: pb::ExecuteRequest,
+    ) -> Result<Response<pb::ExecuteReply>, Status> {
+        let answer = self.command_stream(node, at)?.send(request)?;
+        match answer.await {
+            Ok(answer) => answer.map(Response::new),
+            Err(_) => Err(Status::unknown("the stream of commands has ended")),
+        }
+    }
+
+    fn command_stream(&self, node: u64, at: &Member) -> Result<Arc<CommandStream>, Status> {
+        let mut current = self.commands.lock();
+        if let Some(stream) = &*current
+            && stream.leads_to(node, at)
+        {
+            return Ok(stream.clone());
+        }
+
+        let trust = self.dialer.trust();
+        let (client, stamp) = self.client(node, at, Purpose::Commands)?;
+        let stream = Arc::new(CommandStream::new(node, at.clone(), trust, client, &stamp));
+        // The stream before it ends when all of its commands are answered.
+        *current = Some(stream.clone());
+        Ok(stream)
     }
 
     /// Like `execute`, for a node that may run a release without streams of commands.
@@ -93,7 +121,7 @@ impl PeerNetwork {
         deadline: Instant,
     ) -> Result<ReadIndex, CallError<NoQuorum>> {
         use pb::read_index_reply::Outcome;
-        let reply = self.ask(node, at, confirmation, deadline).await?;
+        let reply = self.call_read_index(node, at, confirmation, deadline).await?;
         match reply.outcome {
             Some(Outcome::Index(index)) => {
                 Ok(ReadIndex { index: LogIndex(index), has_lease: reply.awaited.unwrap_or(true) })
@@ -111,7 +139,7 @@ impl PeerNetwork {
         deadline: Instant,
     ) -> Option<LeaderSighting> {
         use pb::read_index_reply::Outcome;
-        let asked = self.ask(node, at, Confirmation::Now, deadline).await;
+        let asked = self.call_read_index(node, at, Confirmation::Now, deadline).await;
         let reply = asked.ok()?;
         let (leader, heard_ms_ago) = match reply.outcome {
             Some(Outcome::Index(_)) => (Some((node, at.clone())), Some(0)),
@@ -128,7 +156,7 @@ impl PeerNetwork {
         })
     }
 
-    async fn ask(
+    async fn call_read_index(
         &self,
         node: u64,
         at: &Member,
@@ -137,12 +165,12 @@ impl PeerNetwork {
     ) -> Result<pb::ReadIndexReply, NoQuorum> {
         let client = self.client(node, at, Purpose::Commands);
         let (mut client, stamp) = client.map_err(|_| NoQuorum)?;
-        let question = pb::ReadIndexRequest {
+        let request = pb::ReadIndexRequest {
             remaining_ms: remaining_ms(deadline),
             with_heartbeat: confirmation == Confirmation::WithHeartbeat,
             await_me: confirmation == Confirmation::WithLease,
         };
-        let mut call = stamped(&stamp, question);
+        let mut call = stamped(&stamp, request);
         trace::put(&mut trace::MetadataInjector(call.metadata_mut()));
         let reply = within(deadline + REPLY_GRACE, client.read_index(call)).await;
         // A timeout that this node notices much too late only shows that it was paused.
@@ -164,8 +192,8 @@ impl PeerNetwork {
     ) -> Result<ClusterStatus, String> {
         let client = self.client(node, at, Purpose::Commands);
         let (mut client, stamp) = client.map_err(|status| describe(&status))?;
-        let question = pb::StatusRequest { remaining_ms: remaining_ms(deadline) };
-        let call = client.status(stamped(&stamp, question));
+        let request = pb::StatusRequest { remaining_ms: remaining_ms(deadline) };
+        let call = client.status(stamped(&stamp, request));
         match within(deadline + REPLY_GRACE, call).await {
             Ok(reply) => Ok(status_from_pb(reply, self.identity.node)),
             Err(status) => {
@@ -191,12 +219,12 @@ impl PeerNetwork {
         let by = Some(encode_actor(by));
         let reply = match change {
             Change::Remove(node) => {
-                let wish = pb::RemoveRequest { node, remaining_ms, by };
-                within(deadline + REPLY_GRACE, client.remove(stamped(&stamp, wish))).await
+                let request = pb::RemoveRequest { node, remaining_ms, by };
+                within(deadline + REPLY_GRACE, client.remove(stamped(&stamp, request))).await
             }
             Change::HandOver(to) => {
-                let wish = pb::HandOverRequest { to, remaining_ms, by };
-                within(deadline + REPLY_GRACE, client.hand_over(stamped(&stamp, wish))).await
+                let request = pb::HandOverRequest { to, remaining_ms, by };
+                within(deadline + REPLY_GRACE, client.hand_over(stamped(&stamp, request))).await
             }
         };
         self.changed(leader, reply)
@@ -227,9 +255,9 @@ impl PeerNetwork {
         let Ok((mut client, stamp)) = self.client(node, at, Purpose::Commands) else {
             return;
         };
-        let wish = pb::LeaveRequest { within_ms: remaining_ms(deadline), only_announces: false };
+        let request = pb::LeaveRequest { within_ms: remaining_ms(deadline), only_announces: false };
         let answer_by = deadline.min(Instant::now() + LEAVE_TIMEOUT);
-        if let Err(status) = within(answer_by, client.leave(stamped(&stamp, wish))).await {
+        if let Err(status) = within(answer_by, client.leave(stamped(&stamp, request))).await {
             tracing::info!(
                 node,
                 cause = describe(&status),
@@ -292,7 +320,7 @@ impl PeerNetwork {
             )
     }
 
-    /// Remembers when a node has left questions without an answer.
+    /// Remembers when a node has left requests without an answer.
     fn note_answer(&self, node: u64, is_answered: bool) {
         let mut unanswered = self.unanswered.lock();
         if is_answered {
@@ -308,7 +336,7 @@ impl PeerNetwork {
         *last = now;
     }
 
-    /// True if the node has answered no question for seconds.
+    /// True if the node has answered no request for seconds.
     pub(crate) fn is_unreachable(&self, node: u64) -> bool {
         let unanswered = self.unanswered.lock().get(&node).copied();
         unanswered.is_some_and(|(first, last)| {
@@ -319,274 +347,5 @@ impl PeerNetwork {
     /// True if a member has reported that this node is no longer a member. Only a member that knows of the removal reports this.
     pub(crate) fn is_refused(&self) -> bool {
         self.refused.load(Ordering::Acquire)
-    }
-}
-
-/// The message contains the time left, because the clocks of two machines may differ.
-pub(super) fn deadline(remaining_ms: u64) -> Instant {
-    Instant::now() + Duration::from_millis(remaining_ms.min(600_000))
-}
-
-fn remaining_ms(deadline: Instant) -> u64 {
-    let remaining = deadline.saturating_duration_since(Instant::now());
-    u64::try_from(remaining.as_millis()).unwrap_or(u64::MAX)
-}
-
-fn not_leader<E>(other: pb::NotLeader) -> CallError<E> {
-    CallError::NotLeader(other.leader.as_ref().map(member_from_pb))
-}
-
-fn not_leader_to_pb(leader: Option<(u64, Member)>) -> pb::NotLeader {
-    pb::NotLeader { leader: leader.map(|(node, member)| member_to_pb(node, &member)) }
-}
-
-fn request_to_pb(request: &Request, since: u64, deadline: Instant) -> pb::ExecuteRequest {
-    let actor = &request.actor;
-    pb::ExecuteRequest {
-        command: encode_command(&request.command),
-        request: Bytes::copy_from_slice(&request.request.0),
-        login: actor.login.as_ref().map(Login::to_string),
-        token: actor.token.as_ref().map(TokenId::to_string),
-        remaining_ms: remaining_ms(deadline),
-        since: Some(since),
-        session: actor.session.as_ref().map(SessionId::to_string),
-    }
-}
-
-pub(super) fn request_from_pb(message: pb::ExecuteRequest) -> Result<Request, DecodeError> {
-    let request = message.request.as_ref().try_into();
-    let login = message.login.as_deref().map(Login::parse).transpose();
-    let token = message.token.as_deref().map(TokenId::parse).transpose();
-    let session = message.session.as_deref().map(SessionId::parse).transpose();
-    Ok(Request {
-        actor: Actor {
-            login: login.map_err(|_| DecodeError::Field("login"))?,
-            token: token.map_err(|_| DecodeError::Field("token"))?,
-            session: session.map_err(|_| DecodeError::Field("session"))?,
-        },
-        request: RequestId(request.map_err(|_| DecodeError::Field("request"))?),
-        command: decode_command(&message.command)?,
-    })
-}
-
-pub(super) fn execute_reply_to_pb(
-    outcome: Result<CommandOutcome, CallError<ExecuteError>>,
-) -> pb::ExecuteReply {
-    use pb::execute_reply::Outcome;
-    let nothing = pb::Nothing {};
-    let outcome = match outcome {
-        Ok(executed) => Outcome::Executed(pb::Executed {
-            sequence: executed.sequence,
-            events: executed.events.iter().map(encode_typed_event).collect(),
-        }),
-        Err(CallError::NotLeader(leader)) => Outcome::NotLeader(not_leader_to_pb(leader)),
-        Err(CallError::Failed(error)) => match error {
-            ExecuteError::Rejected(rejection) => Outcome::Rejected(encode_rejection(&rejection)),
-            ExecuteError::NoLeader | ExecuteError::Delayed(_) => Outcome::NoLeader(nothing),
-            ExecuteError::Busy => Outcome::Busy(nothing),
-            ExecuteError::Defect => Outcome::Fault(DEFECT.to_owned()),
-            ExecuteError::OutcomeUnknown => Outcome::Unknown(nothing),
-            ExecuteError::Stopping => Outcome::Stopping(nothing),
-            ExecuteError::DiskFull => Outcome::DiskFull(nothing),
-            ExecuteError::Storage(source) => {
-                tracing::error!(error = %source, "a forwarded command failed with a storage error");
-                Outcome::Fault(source.to_string())
-            }
-        },
-    };
-    pb::ExecuteReply { outcome: Some(outcome) }
-}
-
-fn execute_reply_from_pb(
-    reply: pb::ExecuteReply,
-) -> Result<CommandOutcome, CallError<ExecuteError>> {
-    use pb::execute_reply::Outcome;
-    let error = match reply.outcome {
-        Some(Outcome::Executed(executed)) => {
-            let events = executed.events.iter().map(|event| decode_typed_event(event));
-            return match events.collect() {
-                Ok(events) => Ok(CommandOutcome { sequence: executed.sequence, events }),
-                // The change is stored, but a newer release decided something that this one cannot read.
-                Err(_) => Err(ExecuteError::OutcomeUnknown.into()),
-            };
-        }
-        Some(Outcome::Rejected(rejected)) => match decode_rejection(rejected) {
-            Ok(rejection) => ExecuteError::Rejected(rejection),
-            Err(error) => ExecuteError::Storage(error.into()),
-        },
-        Some(Outcome::NotLeader(leader)) => return Err(not_leader(leader)),
-        Some(Outcome::NoLeader(_)) => ExecuteError::NoLeader,
-        Some(Outcome::Busy(_)) => ExecuteError::Busy,
-        Some(Outcome::Stopping(_)) => ExecuteError::Stopping,
-        Some(Outcome::DiskFull(_)) => ExecuteError::DiskFull,
-        Some(Outcome::Fault(fault)) if fault == DEFECT => ExecuteError::Defect,
-        Some(Outcome::Fault(fault)) => ExecuteError::Storage(fault.into()),
-        Some(Outcome::Unknown(_)) | None => ExecuteError::OutcomeUnknown,
-    };
-    Err(error.into())
-}
-
-pub(super) fn read_index_reply_to_pb(
-    outcome: Result<ReadIndex, CallError<NoQuorum>>,
-) -> pb::ReadIndexReply {
-    use pb::read_index_reply::Outcome;
-    let awaited = outcome.as_ref().ok().map(|answer| answer.has_lease);
-    let outcome = match outcome {
-        Ok(answer) => Outcome::Index(answer.index.0),
-        Err(CallError::NotLeader(leader)) => Outcome::NotLeader(not_leader_to_pb(leader)),
-        Err(CallError::Failed(NoQuorum)) => Outcome::NoLeader(pb::Nothing {}),
-    };
-    pb::ReadIndexReply { outcome: Some(outcome), awaited, heard_ms_ago: None, term: None }
-}
-
-pub(super) fn change_reply_to_pb(
-    outcome: Result<u64, CallError<MembershipError>>,
-) -> pb::ChangeReply {
-    use pb::change_reply::Outcome;
-    let outcome = match outcome {
-        Ok(node) => Outcome::Done(node),
-        Err(CallError::NotLeader(leader)) => Outcome::NotLeader(not_leader_to_pb(leader)),
-        Err(CallError::Failed(MembershipError::Refused(why))) => Outcome::Refused(why),
-        Err(CallError::Failed(MembershipError::Rejected(rejection))) => {
-            Outcome::Rejected(encode_rejection(&rejection))
-        }
-        Err(CallError::Failed(MembershipError::NoLeader)) => Outcome::NoLeader(pb::Nothing {}),
-        Err(CallError::Failed(MembershipError::Unfinished)) => Outcome::Unfinished(pb::Nothing {}),
-    };
-    pb::ChangeReply { outcome: Some(outcome) }
-}
-
-pub(super) fn status_to_pb(status: ClusterStatus) -> pb::StatusReply {
-    let member = |member: MemberStatus| pb::MemberStatus {
-        node: member.node,
-        name: member.name,
-        address: member.address,
-        voter: member.role == MemberRole::Voter,
-        leader: member.leader,
-        sequence: member.sequence,
-        lag_entries: member.lag_entries,
-        ready: member.ready,
-        reader: member.role == MemberRole::Reader,
-        draining: member.draining,
-        release: member.release,
-        feature_level_max: member.feature_level_max,
-        free_disk_bytes: member.free_disk_bytes,
-        disk: member.disk as u32,
-        certificate_expires_at_ms: member.certificate_expires_at_ms,
-    };
-    pb::StatusReply {
-        cluster: status.cluster,
-        history: status.history,
-        node: status.node,
-        leader: status.leader,
-        term: status.term,
-        sequence: status.sequence,
-        chain: status.chain,
-        feature_level: status.feature_level,
-        last_log: status.last_log,
-        applied: status.applied,
-        snapshot: status.snapshot,
-        purged: status.purged,
-        members: status.members.into_iter().map(member).collect(),
-    }
-}
-
-fn status_from_pb(status: pb::StatusReply, this_node: u64) -> ClusterStatus {
-    let member = |member: pb::MemberStatus| MemberStatus {
-        role: match member {
-            pb::MemberStatus { voter: true, .. } => MemberRole::Voter,
-            pb::MemberStatus { reader: true, .. } => MemberRole::Reader,
-            _ => MemberRole::Learner,
-        },
-        this_node: member.node == this_node,
-        node: member.node,
-        name: member.name,
-        address: member.address,
-        leader: member.leader,
-        sequence: member.sequence,
-        lag_entries: member.lag_entries,
-        ready: member.ready,
-        draining: member.draining,
-        release: member.release,
-        feature_level_max: member.feature_level_max,
-        free_disk_bytes: member.free_disk_bytes,
-        disk: DiskCondition::from_number(member.disk),
-        certificate_expires_at_ms: member.certificate_expires_at_ms,
-    };
-    ClusterStatus {
-        cluster: status.cluster,
-        history: status.history,
-        node: status.node,
-        leader: status.leader,
-        term: status.term,
-        sequence: status.sequence,
-        chain: status.chain,
-        feature_level: status.feature_level,
-        last_log: status.last_log,
-        applied: status.applied,
-        snapshot: status.snapshot,
-        purged: status.purged,
-        members: status.members.into_iter().map(member).collect(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use cratekeeper_domain::{AccountCommand, AccountEvent, Rejection, RejectionKind};
-
-    #[test]
-    fn a_forwarded_request_arrives_unchanged() {
-        let request = Request {
-            actor: Actor {
-                login: Some(Login::parse("alice").unwrap()),
-                token: None,
-                session: Some(SessionId::from_random([7; 8])),
-            },
-            request: RequestId([7; 16]),
-            command: AccountCommand::DisableAccount { login: Login::parse("bob").unwrap() }.into(),
-        };
-        let message = request_to_pb(&request, 7, Instant::now() + Duration::from_secs(2));
-        assert!((1..=2000).contains(&message.remaining_ms));
-        assert_eq!(message.since, Some(7));
-        let arrived = request_from_pb(message).unwrap();
-        assert_eq!(format!("{arrived:?}"), format!("{request:?}"));
-        assert!(request_from_pb(pb::ExecuteRequest::default()).is_err());
-    }
-
-    #[test]
-    fn every_outcome_of_a_forwarded_request_arrives_unchanged() {
-        let executed =
-            CommandOutcome { sequence: 12, events: vec![AccountEvent::AccountDisabled.into()] };
-        let reply = execute_reply_to_pb(Ok(executed.clone()));
-        assert_eq!(execute_reply_from_pb(reply).unwrap(), executed);
-
-        let member = Member {
-            address: "b:8081".into(),
-            incarnation: "i".into(),
-            name: "b".into(),
-            role: crate::NodeRole::Voter,
-        };
-        let rejection = Rejection::new(RejectionKind::Forbidden, "no");
-        let failures = [
-            CallError::NotLeader(None),
-            CallError::NotLeader(Some((2, member))),
-            CallError::Failed(ExecuteError::Rejected(rejection)),
-            CallError::Failed(ExecuteError::NoLeader),
-            CallError::Failed(ExecuteError::Busy),
-            CallError::Failed(ExecuteError::Defect),
-            CallError::Failed(ExecuteError::OutcomeUnknown),
-            CallError::Failed(ExecuteError::Stopping),
-            CallError::Failed(ExecuteError::DiskFull),
-            CallError::Failed(ExecuteError::Storage("disk".into())),
-        ];
-        for failure in failures {
-            let sent = format!("{failure:?}");
-            let arrived = execute_reply_from_pb(execute_reply_to_pb(Err(failure))).unwrap_err();
-            assert_eq!(format!("{arrived:?}"), sent);
-        }
-        // An outcome that only a newer release knows is not reported as a definite failure.
-        let unknown = execute_reply_from_pb(pb::ExecuteReply::default()).unwrap_err();
-        assert!(matches!(unknown, CallError::Failed(ExecuteError::OutcomeUnknown)));
     }
 }

@@ -15,8 +15,8 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
+use super::newest_vote::NewestVote;
 use super::reports::AppliedReport;
-use super::slow_disks::NewestVote;
 use crate::delays::Delays;
 use crate::disk_space::Room;
 use crate::identity::Identity;

@@ -117,6 +117,12 @@ fn number(metadata: &MetadataMap, key: &'static str) -> Result<u64, Status> {
         .map_err(|_| refusal(format!("`{key}` of the call is not a number")))
 }
 
+pub(super) fn stamped<T>(stamp: &Stamp, message: T) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    stamp.put(request.metadata_mut());
+    request
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

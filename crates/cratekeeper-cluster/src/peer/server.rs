@@ -25,18 +25,17 @@ use tracing::Instrument;
 
 use super::accept;
 use super::admission::{AdmissionService, check_host};
-use super::commands;
 use super::connection::PeerConnection;
 use super::dial::{MESSAGE_BYTES_MAX, describe};
 use super::encoding::{
     append_from_pb, append_result_to_pb, transfer_from_pb, transfer_reply_to_pb, vote_reply_to_pb,
     vote_request_from_pb,
 };
-use super::forward::{self, deadline};
+use super::execution;
+use super::forward_encoding::{change_reply_to_pb, deadline, read_index_reply_to_pb, status_to_pb};
 use super::host::{Change, Confirmation, MemberState, PeerHost, stopped};
 use super::identity::{Caller, not_a_member};
 use super::reports::AppliedReport;
-use super::slow_disks::is_from_new_leader;
 use super::tls::PeerCertificates;
 use super::trace;
 use crate::RELEASE;
@@ -45,8 +44,8 @@ use crate::clock::now_ms;
 use crate::net::TcpListener;
 use crate::peer::snapshot::receive::{Intake, receive_snapshot};
 use crate::raft::Raft;
-use crate::raft_types::TypeConfig;
 use crate::raft_types::convert::MalformedMessage;
+use crate::raft_types::{TypeConfig, is_from_new_leader};
 use crate::store::Progress;
 
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
@@ -307,7 +306,7 @@ impl Peer for PeerCalls {
     ) -> Result<Response<pb::ExecuteReply>, Status> {
         let joined = self.for_member(&call)?;
         let span = trace::call_span("Execute", &trace::MetadataExtractor(call.metadata()));
-        let executing = commands::execute(joined, call.into_inner());
+        let executing = execution::execute(joined, call.into_inner());
         executing.instrument(span).await.map(Response::new)
     }
 
@@ -317,7 +316,7 @@ impl Peer for PeerCalls {
     ) -> Result<Response<Self::CommandsStream>, Status> {
         self.for_member(&call)?;
         let (node, trust) = (caller(&call)?.node, trust(&call));
-        let answers = commands::answers(self.host.clone(), node, trust, call.into_inner());
+        let answers = execution::answers(self.host.clone(), node, trust, call.into_inner());
         Ok(Response::new(answers))
     }
 
@@ -344,7 +343,7 @@ impl Peer for PeerCalls {
         Ok(Response::new(pb::ReadIndexReply {
             heard_ms_ago: heard.and_then(|heard| heard.as_millis().try_into().ok()),
             term: Some(joined.vote().leader_id.term),
-            ..forward::read_index_reply_to_pb(outcome)
+            ..read_index_reply_to_pb(outcome)
         }))
     }
 
@@ -355,7 +354,7 @@ impl Peer for PeerCalls {
         let joined = self.for_member(&call)?;
         let status =
             joined.requests.status().ok_or_else(|| Status::unavailable("this node is stopping"))?;
-        Ok(Response::new(forward::status_to_pb(status)))
+        Ok(Response::new(status_to_pb(status)))
     }
 
     async fn remove(
@@ -367,7 +366,7 @@ impl Peer for PeerCalls {
         let (by, deadline) = (author(by)?, deadline(remaining_ms));
         let change = Change::Remove(node);
         let outcome = joined.requests.change(change, by, deadline).await;
-        Ok(Response::new(forward::change_reply_to_pb(outcome)))
+        Ok(Response::new(change_reply_to_pb(outcome)))
     }
 
     async fn hand_over(
@@ -379,7 +378,7 @@ impl Peer for PeerCalls {
         let (by, deadline) = (author(by)?, deadline(remaining_ms));
         let change = Change::HandOver(to);
         let outcome = joined.requests.change(change, by, deadline).await;
-        Ok(Response::new(forward::change_reply_to_pb(outcome)))
+        Ok(Response::new(change_reply_to_pb(outcome)))
     }
 
     async fn leave(

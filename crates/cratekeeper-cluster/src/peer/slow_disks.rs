@@ -7,14 +7,14 @@ use std::time::Duration;
 use cratekeeper_wire::pb::peer as pb;
 use futures::FutureExt;
 use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest};
-use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 use tonic::Status;
 
-use super::client::{PeerNetwork, stamped};
+use super::client::PeerNetwork;
 use super::dial::{Purpose, within};
 use super::encoding::{vote_reply_from_pb, vote_reply_to_pb, vote_request_to_pb};
 use super::host::{PeerHost, stopped};
+use super::identity::stamped;
 use crate::api::Delay;
 use crate::disk_condition::DISK_WAIT_MAX;
 use crate::raft_types::convert::vote_to_pb;
@@ -22,29 +22,6 @@ use crate::raft_types::{Member, TypeConfig, Vote};
 
 /// Raft answers within this time, unless it waits for the disk.
 const RAFT_TIMEOUT: Duration = Duration::from_millis(20);
-
-/// The vote that this node has saved last, or is saving. It is set before the write, so this node has never granted a higher one.
-#[derive(Debug, Clone)]
-pub(crate) struct NewestVote(Arc<Mutex<Option<Vote>>>);
-
-impl NewestVote {
-    pub(crate) fn new(stored: Option<Vote>) -> NewestVote {
-        NewestVote(Arc::new(Mutex::new(stored)))
-    }
-
-    pub(crate) fn get(&self) -> Option<Vote> {
-        *self.0.lock()
-    }
-
-    pub(crate) fn set(&self, vote: Vote) {
-        *self.0.lock() = Some(vote);
-    }
-
-    /// True if it is for the same node and term as `vote`.
-    fn agrees_with(&self, vote: Vote) -> bool {
-        self.get().is_some_and(|newest| newest.leader_id == vote.leader_id)
-    }
-}
 
 /// What a voter answers to a candidate that is still saving its own vote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -161,10 +138,4 @@ impl PeerHost {
         }
         Ok(result)
     }
-}
-
-/// True if the leader that sends this heartbeat has committed nothing in its term yet. Until then, it cannot confirm reads.
-pub(super) fn is_from_new_leader(heartbeat: &AppendEntriesRequest<TypeConfig>) -> bool {
-    let term = heartbeat.vote.leader_id.term;
-    heartbeat.leader_commit.is_none_or(|committed| committed.leader_id.term < term)
 }
