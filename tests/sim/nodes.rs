@@ -7,7 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper::simulation::Backup;
-use cratekeeper_cluster::simulation::{Peephole, View, call_only_copies, forget_disk, slow_disk};
+use cratekeeper_cluster::simulation::{
+    NodeInspector, View, call_only_copies, forget_disk, slow_disk,
+};
 use parking_lot::Mutex;
 use tokio::runtime::{Handle, Id};
 use tokio::sync::{Notify, watch};
@@ -46,7 +48,7 @@ pub(crate) struct Slot {
     /// True for the copy of a node, which runs in another network than the original.
     pub(crate) is_copy: bool,
     pub(crate) power: Power,
-    pub(crate) peephole: Option<Peephole>,
+    pub(crate) inspector: Option<NodeInspector>,
     /// The last known node ID.
     pub(crate) node: Option<u64>,
     /// True after the node was asked to stop, until it has stopped.
@@ -88,7 +90,7 @@ impl Slot {
             bucket: BUCKET,
             is_copy: false,
             power: Power::Off,
-            peephole: None,
+            inspector: None,
             node: None,
             stopping: false,
             failed: None,
@@ -104,7 +106,7 @@ impl Slot {
     pub(crate) fn view(&self) -> Option<View> {
         // Outside of its runtime, no time passes for a node.
         let _runtime = self.clock.as_ref()?.enter();
-        self.peephole.as_ref()?.view()
+        self.inspector.as_ref()?.view()
     }
 
     pub(crate) fn is_on(&self) -> bool {
@@ -123,7 +125,7 @@ impl Slot {
         let before = self.next_life();
         let cut = power_cut::image(&before, &self.volume, dice)?;
         self.power = Power::Off;
-        self.peephole = None;
+        self.inspector = None;
         Ok((before, cut))
     }
 
@@ -132,7 +134,7 @@ impl Slot {
         let before = self.next_life();
         power_cut::copy_completely(&before, &self.volume)?;
         self.power = Power::Off;
-        self.peephole = None;
+        self.inspector = None;
         Ok(before)
     }
 
@@ -155,7 +157,7 @@ impl Slot {
         let newest = self.next_life();
         power_cut::copy_completely(&self.home.join(COPY), &self.volume)?;
         self.power = Power::Off;
-        self.peephole = None;
+        self.inspector = None;
         Ok(newest)
     }
 
@@ -193,7 +195,7 @@ impl Slot {
         self.lost = true;
         self.young_copy = None;
         self.power = Power::Off;
-        self.peephole = None;
+        self.inspector = None;
         self.node = None;
         before
     }
@@ -292,7 +294,7 @@ pub(crate) async fn live(slot: Node) -> turmoil::Result {
     if slot.lock().settings.swarm.has_retention {
         node.share_downloads();
     }
-    slot.lock().peephole = Some(node.cluster.peephole());
+    slot.lock().inspector = Some(node.cluster.inspector());
     let mut pauses = slot.lock().pauses.subscribe();
     let pausing = async {
         while pauses.changed().await.is_ok() {

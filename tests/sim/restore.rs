@@ -40,8 +40,8 @@ impl Backups {
             return;
         };
         self.next = stage.now() + self.dice.pause(BACKUPS_EVERY);
-        let peephole = stage.nodes[one].lock().peephole.clone();
-        let Some(cluster) = peephole.and_then(|peephole| peephole.cluster()) else {
+        let inspector = stage.nodes[one].lock().inspector.clone();
+        let Some(cluster) = inspector.and_then(|inspector| inspector.cluster()) else {
             return;
         };
         match Backup::of(&cluster) {

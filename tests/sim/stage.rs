@@ -208,9 +208,9 @@ impl Stage {
         let mut look = Look { nodes: BTreeMap::new() };
         for node in &self.nodes {
             let mut slot = node.lock();
-            if let (Some(peephole), Some(view)) = (slot.peephole.clone(), slot.view()) {
+            if let (Some(inspector), Some(view)) = (slot.inspector.clone(), slot.view()) {
                 slot.node = Some(view.node);
-                look.nodes.insert(slot.name.clone(), ObservedNode { view, peephole });
+                look.nodes.insert(slot.name.clone(), ObservedNode { view, inspector });
             }
         }
         for (name, seen) in &look.nodes {
@@ -284,7 +284,7 @@ impl Stage {
     }
 
     pub(crate) fn cluster(&self, number: usize) -> Option<Cluster> {
-        self.nodes[number].lock().peephole.as_ref()?.cluster()
+        self.nodes[number].lock().inspector.as_ref()?.cluster()
     }
 
     pub(crate) fn leader(&self) -> Option<usize> {
@@ -366,7 +366,7 @@ impl Stage {
             }
             slot.power = Power::On;
             slot.stopping = false;
-            slot.peephole = None;
+            slot.inspector = None;
             if let Some(node) = slot.node {
                 self.ledger.restarted(node);
             }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use cratekeeper_formats::lock_file::cargo;
-use cratekeeper_formats::sbom::{self, Component, Doubt, SBOM_BYTES_MAX, Sbom};
+use cratekeeper_formats::sbom::{self, Component, SBOM_BYTES_MAX, Sbom, UncheckedReason};
 
 use crate::lock_file::{read_by_name, read_lock_file};
 
@@ -25,7 +25,11 @@ pub(crate) fn read_files(paths: &[PathBuf]) -> anyhow::Result<Sbom> {
         // After the merge, the packages of other files would hide this.
         if paths.len() > 1 && !(list.has_comparable() && list.unchecked_kinds().is_empty()) {
             let needs_nothing = is_written_lock && list.packages() == 0;
-            let doubt = if needs_nothing { Doubt::EmptyFile } else { Doubt::UncheckedFile };
+            let doubt = if needs_nothing {
+                UncheckedReason::EmptyFile
+            } else {
+                UncheckedReason::UncheckedFile
+            };
             all.add(Component::of_file(&name, doubt), []);
         }
         all.merge(list);

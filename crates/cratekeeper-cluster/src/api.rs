@@ -11,8 +11,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use cratekeeper_domain::{
     Account, Actor, Checksum, Closeness, Command, CrateName, Credential, Event, Format, Login,
-    Owner, PackageId, PublicPackage, Rejection, RequestId, SessionId, Settings, StoredDocs,
-    StreamId, TokenHash, TokenId, Verdict, Version,
+    Owner, PackageId, PolicyVerdict, PublicPackage, Rejection, RequestId, SessionId, Settings,
+    StoredDocs, StreamId, TokenHash, TokenId, Version,
 };
 use cratekeeper_wire::TreeHead;
 pub use cratekeeper_wire::backup::HistoryHead;
@@ -379,7 +379,7 @@ pub struct UpstreamTarball {
 /// What the policy says about the download of a mirrored version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DownloadRules {
-    pub verdict: Verdict,
+    pub verdict: PolicyVerdict,
     /// Name of the rule that would decide if it did not only watch.
     pub watched_by: Option<String>,
     /// True if the license can change the verdict, but no one has read it yet.

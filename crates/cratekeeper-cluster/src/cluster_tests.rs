@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use cratekeeper_domain::{
     AccountCommand, Actor, Advisory, AdvisoryKind, Checksum, Command, CrateName, Event, Feature,
-    InstallationEvent, Login, PackedLines, PolicyCommand, RecordUses, RequestId, Requirement, Role,
-    SearchQuery, Settings, TokenHash, TokenId, UpstreamCommand, UpstreamCrateId, UsedVersion,
-    Verdict, Version, Visibility, parse_upstream_file,
+    InstallationEvent, Login, PackedLines, PolicyCommand, PolicyVerdict, RecordUses, RequestId,
+    Requirement, Role, SearchQuery, Settings, TokenHash, TokenId, UpstreamCommand, UpstreamCrateId,
+    UsedVersion, Version, Visibility, parse_upstream_file,
 };
 use cratekeeper_wire::pb::state::TokenRow;
 use prost::Message;
@@ -669,13 +669,13 @@ async fn only_parts_of_security_fixes_change_the_files_of_other_crates() {
         file.tarballs[&young].rules().verdict.clone()
     };
     let hidden = macros().await;
-    assert!(matches!(verdict(&hidden), Verdict::Hidden { .. }));
+    assert!(matches!(verdict(&hidden), PolicyVerdict::Hidden { .. }));
     record("foo", &both("foo", "quote"), 5).await;
     assert!(Arc::ptr_eq(&hidden, &macros().await), "the file was rendered again");
     // Now the fix needs the young version.
     record("engine-core", &both("engine-core", "engine-macros"), 6).await;
     let shown = macros().await;
-    assert_eq!(verdict(&shown), Verdict::Free);
+    assert_eq!(verdict(&shown), PolicyVerdict::Free);
 }
 
 /// Records an advisory about all versions of the crate `foo`.
@@ -707,7 +707,7 @@ async fn an_advisory_changes_the_file_of_every_node(nodes: &[Cluster]) {
         assert_eq!(file.position, sequence);
         let tarballs = file.tarballs.values();
         let mut verdicts = tarballs.map(|tarball| &tarball.rules().verdict);
-        assert!(verdicts.all(|verdict| matches!(verdict, Verdict::Denied { .. })));
+        assert!(verdicts.all(|verdict| matches!(verdict, PolicyVerdict::Denied { .. })));
     }
 }
 

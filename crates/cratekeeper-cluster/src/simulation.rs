@@ -55,17 +55,17 @@ pub struct View {
 
 /// Reads the internal state of a node without keeping it alive.
 #[derive(Clone)]
-pub struct Peephole {
+pub struct NodeInspector {
     node: Weak<Node>,
 }
 
 impl Cluster {
-    pub fn peephole(&self) -> Peephole {
-        Peephole { node: Arc::downgrade(self.node()) }
+    pub fn inspector(&self) -> NodeInspector {
+        NodeInspector { node: Arc::downgrade(self.node()) }
     }
 }
 
-impl Peephole {
+impl NodeInspector {
     /// `None` if the node is gone or is not a member yet.
     pub fn view(&self) -> Option<View> {
         let node = self.node.upgrade()?;

@@ -2,6 +2,7 @@
 
 pub(crate) mod administrators;
 mod append;
+mod backfill;
 mod crate_package;
 mod crate_rows;
 mod credential_rows;
@@ -12,7 +13,6 @@ mod entry_check;
 mod error;
 mod families;
 mod folded;
-mod followers;
 #[cfg(test)]
 mod frozen_tests;
 mod generation;
@@ -84,5 +84,5 @@ pub(crate) use state::{Progress, State};
 pub(crate) use version_log::entry_at as log_entry;
 
 /// In the order in which they catch up.
-pub(crate) const FOLLOWERS: [followers::Follower; 5] =
+pub(crate) const BACKFILLED_PROJECTIONS: [backfill::BackfilledProjection; 5] =
     [package_rows::ROWS, projects::ROWS, administrators::ROWS, usage::ROWS, release_marks::ROWS];

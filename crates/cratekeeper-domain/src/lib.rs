@@ -75,9 +75,9 @@ pub use mirror::{
     Advisory, AdvisoryChanges, AdvisoryKind, AdvisoryList, AdvisoryPattern, AdvisoryTimes,
     AdvisoryUpdate, AdvisoryVersion, AffectedRange, ChangedReport, Condition, CrateAdvisories,
     CratePolicy, Denials, Effect, FetchedFile, FirstSeen, Listing, MirroredFacts, Need,
-    PRIVATE_NAMES, PackagePolicy, PackedLines, PublicAdvisories, PublicAdvisory, PublicFacts,
-    PublicPolicy, Retractions, Rule, Severity, UnusedFile, UpdatedAdvisories, UpstreamLine,
-    UsedFile, UsedVersion, Verdict, parse_upstream_file, validate_policy, yank_lines,
+    PRIVATE_NAMES, PackagePolicy, PackedLines, PolicyVerdict, PublicAdvisories, PublicAdvisory,
+    PublicFacts, PublicPolicy, Retractions, Rule, Severity, UnusedFile, UpdatedAdvisories,
+    UpstreamLine, UsedFile, UsedVersion, parse_upstream_file, validate_policy, yank_lines,
 };
 pub use name::{
     CanonicalName, CrateName, IdentityHash, ImageName, Login, ObjectId, Owner, PackageId, Pattern,
@@ -90,8 +90,8 @@ pub use package::{
     TextDiff, is_changelog,
 };
 pub use recall::{
-    Circumstances, Finding, FirstDownload, KnownDownloads, Possession, Publisher, Reason, Release,
-    ReleaseContent, Releases, Suspect, add_listed, judge_releases,
+    Circumstances, Finding, FirstDownload, KnownDownloads, Publisher, Reason, Release,
+    ReleaseContent, Releases, Suspect, UsePeriod, add_listed, judge_releases,
 };
 pub use rejection::{Rejection, RejectionKind, reject_versions, shown};
 pub use retention::{

@@ -31,4 +31,4 @@ pub(crate) use rule::check_numbers;
 pub use rule::{Condition, Effect, PRIVATE_NAMES, Rule, validate_policy};
 pub use upstream_line::{Need, UpstreamLine, parse_upstream_file, yank_lines};
 pub use used_version::UsedVersion;
-pub use verdict::{CratePolicy, PackagePolicy, PublicPolicy, Verdict};
+pub use verdict::{CratePolicy, PackagePolicy, PolicyVerdict, PublicPolicy};

@@ -15,7 +15,7 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
-pub use downloads::{FirstDownload, KnownDownloads, Possession, Suspect};
+pub use downloads::{FirstDownload, KnownDownloads, Suspect, UsePeriod};
 pub use release::{Publisher, Release, ReleaseContent};
 pub use releases::Releases;
 pub use rules::Circumstances;

@@ -31,7 +31,7 @@ use downloader::subject;
 pub use downloader::{Downloader, UNNAMED, UNRECORDED_PERSON, is_project};
 pub use first_days::FirstDays;
 use futures::FutureExt;
-pub use header::Lack;
+pub use header::DownloadLogGap;
 use header::{Header, Span, TICK};
 use parking_lot::Mutex;
 pub use parts::Part;

@@ -36,8 +36,8 @@ use std::time::Duration;
 pub use accounts::{AccountDownloads, Accounts};
 pub use by::FirstDays;
 pub use by::{
-    Coverage, Downloadable, DownloadedBy, Downloader, Evidence, Lack, Line, Numbering, Part,
-    RECORDED_DAYS, Scope, UNNAMED, UNRECORDED_PERSON, Usage, Users, is_project,
+    Coverage, DownloadLogGap, Downloadable, DownloadedBy, Downloader, Evidence, Line, Numbering,
+    Part, RECORDED_DAYS, Scope, UNNAMED, UNRECORDED_PERSON, Usage, Users, is_project,
 };
 use cratekeeper_base::now_ms;
 use cratekeeper_base::spawn_blocking;

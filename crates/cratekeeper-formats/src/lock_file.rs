@@ -19,7 +19,7 @@ use cratekeeper_domain::{Format, Rejection, shown};
 use url::Url;
 
 pub use self::pin::{Origin, Pin};
-use crate::sbom::{Component, Doubt, Sbom};
+use crate::sbom::{Component, Sbom, UncheckedReason};
 use crate::wildcard::fits;
 
 /// A version that a lock file needs.
@@ -92,8 +92,8 @@ impl LockFile {
         let locked = built.map(|it| Component::of(it.format, &it.name, &it.version));
 
         let omission = match self.packages.first() {
-            Some(first) if first.format == Format::Go => Some(Doubt::NoStandardLibrary),
-            _ => self.is_partial.then_some(Doubt::NoIndirectDependencies),
+            Some(first) if first.format == Format::Go => Some(UncheckedReason::NoStandardLibrary),
+            _ => self.is_partial.then_some(UncheckedReason::NoIndirectDependencies),
         };
         let remark = omission.map(|doubt| Component::of_file(file_name, doubt));
         Sbom::of(locked.chain(self.others).chain(remark))
@@ -125,7 +125,7 @@ impl LockFile {
     }
 
     fn add_other(&mut self, name: &str, version: &str) {
-        self.others.push(Component::without_url(name, version, Doubt::NoRegistry));
+        self.others.push(Component::without_url(name, version, UncheckedReason::NoRegistry));
     }
 
     fn skip(&mut self, name: &str, version: &str) {

@@ -18,6 +18,6 @@ pub use integrity::{Integrity, IntegrityCheck};
 pub use inventory::{
     Inventory, InventoryFile, InventoryVersion, dated_file, list_path, witness_path,
 };
-pub use standing::{Availability, Standings};
+pub use standing::{Availability, AvailabilityMap};
 pub use unhashed::seems_complete;
 pub use versions::{PublicVersion, PublicVersions};

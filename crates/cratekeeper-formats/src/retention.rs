@@ -14,6 +14,6 @@ mod versions;
 
 pub use candidates::{after_pauses, first_day_unused};
 pub use manifests::ManifestGraph;
-pub use outcome::{Fate, StayReason, Unit};
+pub use outcome::{RetentionOutcome, StayReason, Unit};
 pub use planner::{overrules, plan};
 pub use release::{ReleaseFacts, ReleaseTag};

@@ -16,7 +16,7 @@ use cratekeeper_domain::{Ecosystem, Format, Rejection};
 
 pub use self::component::{Component, OperatingSystem};
 pub use self::document::{read, read_scan};
-pub use self::doubt::{Doubt, open_guesses};
+pub use self::doubt::{UncheckedReason, open_guesses};
 
 /// Maximum size of a file with a list.
 pub const SBOM_BYTES_MAX: usize = 32 << 20;

@@ -18,7 +18,7 @@ use cratekeeper_upstream::Upstream;
 use tokio::time::sleep;
 
 use super::failure::{FailureKind, MirrorFailure};
-use super::growing_file::{Follower, GrowingFile, Growth};
+use super::growing_file::{GrowingFile, GrowingFileReader, Growth};
 use super::measures::{Anomaly, Measures};
 use super::receiving::Receiver;
 use super::shared_tasks::SharedTasks;
@@ -93,12 +93,12 @@ impl Fetches {
     }
 
     /// Starts a fetch, unless one is running, and follows it.
-    pub fn fetch(&self, tarball: MirroredTarball) -> Follower {
+    pub fn fetch(&self, tarball: MirroredTarball) -> GrowingFileReader {
         let fetcher = Arc::clone(&self.fetcher);
         let growth = self.running.join(tarball.clone(), |growth| async move {
             fetcher.fetch(&tarball, GrowingFile::new(growth)).await;
         });
-        Follower::new(growth)
+        GrowingFileReader::new(growth)
     }
 
     /// Reads the license of a version, and records it for all nodes. It is in the tarball, which must be fetched first.

@@ -194,11 +194,11 @@ impl Drop for GrowingFile {
 }
 
 /// The side of a client.
-pub struct Follower(watch::Receiver<Growth>);
+pub struct GrowingFileReader(watch::Receiver<Growth>);
 
-impl Follower {
-    pub(super) fn new(growth: watch::Receiver<Growth>) -> Follower {
-        Follower(growth)
+impl GrowingFileReader {
+    pub(super) fn new(growth: watch::Receiver<Growth>) -> GrowingFileReader {
+        GrowingFileReader(growth)
     }
 
     /// Waits until a response can start. Returns the size of the tarball, if it is known, and its bytes.
@@ -310,7 +310,7 @@ mod tests {
     const LARGE_BYTES: usize = 3 << 20;
 
     /// Receives these bytes, and returns the file with its clients before it ends.
-    async fn received(bytes: &[u8]) -> (tempfile::TempDir, GrowingFile, Follower, Spool) {
+    async fn received(bytes: &[u8]) -> (tempfile::TempDir, GrowingFile, GrowingFileReader, Spool) {
         let directory = tempfile::tempdir().unwrap();
         let (sender, growth) = watch::channel(Growth::default());
         let file = GrowingFile::new(sender);
@@ -320,7 +320,7 @@ mod tests {
             spool.write(piece).await.unwrap();
             file.release(&spool);
         }
-        (directory, file, Follower::new(growth), spool)
+        (directory, file, GrowingFileReader::new(growth), spool)
     }
 
     fn corrupt() -> MirrorFailure {
@@ -331,12 +331,12 @@ mod tests {
     async fn clients_get_a_verified_tarball_completely() {
         for bytes in [0, 5, 70_000, LARGE_BYTES] {
             let bytes: Vec<u8> = (0..bytes).map(|place| (place % 251) as u8).collect();
-            let (_directory, file, follower, spool) = received(&bytes).await;
-            let late = Follower::new(follower.0.clone());
+            let (_directory, file, reader, spool) = received(&bytes).await;
+            let late = GrowingFileReader::new(reader.0.clone());
             file.finish(Ok(Arc::new(spool.finish().await.unwrap())));
             drop(file);
-            for follower in [follower, late] {
-                let (size, stream) = follower.read().await.unwrap();
+            for reader in [reader, late] {
+                let (size, stream) = reader.read().await.unwrap();
                 assert_eq!(size, Some(bytes.len() as u64));
                 let chunks: Vec<Bytes> = stream.try_collect().await.unwrap();
                 assert_eq!(Checksum::of(&chunks.concat()), Checksum::of(&bytes));
@@ -346,10 +346,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_fetch_is_finished_before_its_task_ends() {
-        let (_directory, file, follower, spool) = received(b"small").await;
+        let (_directory, file, reader, spool) = received(b"small").await;
         let _task = file.growth.clone();
         file.finish(Ok(Arc::new(spool.finish().await.unwrap())));
-        let mut finishing = Box::pin(follower.finished());
+        let mut finishing = Box::pin(reader.finished());
         assert!(finishing.as_mut().now_or_never().is_none());
         drop(file);
         assert_eq!(finishing.now_or_never(), Some(Ok(5)));
@@ -357,9 +357,9 @@ mod tests {
 
     #[tokio::test]
     async fn the_last_bytes_wait_for_the_verification() {
-        let (_directory, file, follower, _spool) = received(&vec![7; LARGE_BYTES]).await;
+        let (_directory, file, reader, _spool) = received(&vec![7; LARGE_BYTES]).await;
         assert!(file.has_started());
-        let (_, mut stream) = follower.read().await.unwrap();
+        let (_, mut stream) = reader.read().await.unwrap();
         let mut sent = 0;
         while sent < LARGE_BYTES - 64 * 1024 {
             sent += stream.try_next().await.unwrap().unwrap().len();
@@ -372,8 +372,8 @@ mod tests {
     #[tokio::test]
     async fn the_last_bytes_of_a_part_wait_for_the_verification() {
         let bytes: Vec<u8> = (0..=250).cycle().take(LARGE_BYTES).collect();
-        let (_directory, file, follower, spool) = received(&bytes).await;
-        let (_, mut stream) = follower.read_part(Some(5..100_000)).await.unwrap();
+        let (_directory, file, reader, spool) = received(&bytes).await;
+        let (_, mut stream) = reader.read_part(Some(5..100_000)).await.unwrap();
         let first = stream.try_next().await.unwrap().unwrap();
         assert_eq!(first.len() as u64, 99_995 - HELD_BACK_BYTES);
         file.finish(Ok(Arc::new(spool.finish().await.unwrap())));
@@ -383,18 +383,18 @@ mod tests {
 
     #[tokio::test]
     async fn no_response_starts_without_its_first_byte() {
-        let (_directory, _file, follower, _spool) = received(&vec![7; LARGE_BYTES]).await;
+        let (_directory, _file, reader, _spool) = received(&vec![7; LARGE_BYTES]).await;
         let end = LARGE_BYTES as u64;
-        let last_bytes = Follower::new(follower.0.clone()).read_part(Some(end - 10..end));
+        let last_bytes = GrowingFileReader::new(reader.0.clone()).read_part(Some(end - 10..end));
         assert!(last_bytes.now_or_never().is_none());
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_file_starts_early_and_waits_for_its_end() {
-        let (_directory, file, follower, spool) = received(&vec![7; 500_000]).await;
+        let (_directory, file, reader, spool) = received(&vec![7; 500_000]).await;
         sleep(SLOW_AFTER).await;
         file.release(&spool);
-        let (_, stream) = follower.read().now_or_never().unwrap().unwrap();
+        let (_, stream) = reader.read().now_or_never().unwrap().unwrap();
         let reading = tokio::spawn(stream.try_collect::<Vec<Bytes>>());
 
         sleep(10 * SLOW_AFTER).await;
@@ -404,34 +404,34 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_file_stays_until_it_is_read() {
-        let (_directory, file, follower, spool) = received(b"small").await;
+        let (_directory, file, reader, spool) = received(b"small").await;
         sleep(SLOW_AFTER).await;
         file.finish(Ok(Arc::new(spool.finish().await.unwrap())));
 
         let shortage = Notify::new();
         let mut waiting = Box::pin(file.wait_for_reader(5, &shortage));
         assert!(waiting.as_mut().now_or_never().is_none());
-        assert!(follower.read().await.is_ok());
+        assert!(reader.read().await.is_ok());
         assert!(waiting.now_or_never().is_some());
     }
 
     #[tokio::test]
     async fn a_tarball_that_the_disk_has_changed_breaks_off() {
-        let (_directory, file, follower, spool) = received(&vec![7; LARGE_BYTES]).await;
+        let (_directory, file, reader, spool) = received(&vec![7; LARGE_BYTES]).await;
         let Some(Source::File(path)) = spool.written() else {
             panic!("a large tarball is a file");
         };
         file.finish(Ok(Arc::new(spool.finish().await.unwrap())));
         std::fs::write(path, vec![6; LARGE_BYTES]).unwrap();
-        let (_, stream) = follower.read().await.unwrap();
+        let (_, stream) = reader.read().await.unwrap();
         assert!(stream.try_collect::<Vec<Bytes>>().await.is_err());
     }
 
     #[tokio::test]
     async fn a_small_corrupt_tarball_fails_before_the_response() {
-        let (_directory, file, follower, _spool) = received(&vec![7; 500_000]).await;
+        let (_directory, file, reader, _spool) = received(&vec![7; 500_000]).await;
         assert!(!file.has_started());
         file.finish(Err(corrupt()));
-        assert_eq!(follower.read().await.err(), Some(corrupt()));
+        assert_eq!(reader.read().await.err(), Some(corrupt()));
     }
 }

@@ -47,7 +47,7 @@ pub use disk_space::DiskSpace;
 pub use failure::{FailureKind, MirrorFailure};
 pub use fetches::MirroredTarball;
 use fetches::{Fetcher, Fetches};
-pub use growing_file::Follower;
+pub use growing_file::GrowingFileReader;
 pub use index_reader::is_private;
 use index_reader::{IndexReader, Names};
 use measures::Measures;

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use cratekeeper_api::{NewlyRefused, ReplayReport};
 use cratekeeper_cluster::{Cluster, FirstUse, ReadError};
 use cratekeeper_domain::{
-    CrateVerdicts, PRIVATE_NAMES, PackageId, Pattern, Policy, PublicAdvisories, UpstreamCrate,
-    UpstreamCrateId, Verdict, Version,
+    CrateVerdicts, PRIVATE_NAMES, PackageId, Pattern, Policy, PolicyVerdict, PublicAdvisories,
+    UpstreamCrate, UpstreamCrateId, Version,
 };
 
 /// Returns the versions of the crates in `patterns` that are in use, and that only the second policy refuses. Lists up to `listed_max` of them. Reads the
@@ -110,8 +110,8 @@ fn denied<'a>(
     let denied = verdicts.versions.into_iter().filter_map(|version| {
         let rule = match version.verdict {
             _ if is_private => PRIVATE_NAMES.to_owned(),
-            Verdict::Denied { rule, .. } => rule,
-            Verdict::Free | Verdict::Hidden { .. } => return None,
+            PolicyVerdict::Denied { rule, .. } => rule,
+            PolicyVerdict::Free | PolicyVerdict::Hidden { .. } => return None,
         };
         Some((&version.recorded.line.version, rule))
     });

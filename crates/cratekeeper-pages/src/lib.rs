@@ -85,9 +85,9 @@ pub use news::{News, NewsScope};
 pub use owners::{Contact, Contacts};
 pub use package::{
     Attachment, ContentsPage, DependenciesPage, DependencyRow, DependencySource, DependentRow,
-    DependentsPage, EventRow, FileAbout, ImageAbout, OverviewPage, PackageHead, PackageHistoryPage,
-    PackageStoragePage, PlatformRow, Referrers, ReleaseList, ReleaseRow, ReleaseStatus,
-    RuleRemoval, ShownImage, ShownVersion, Specifics, StorageNotices, TagRow, TagsPage, Usage,
+    DependentsPage, EventRow, FileAbout, FormatDetails, ImageAbout, OverviewPage, PackageHead,
+    PackageHistoryPage, PackageStoragePage, PlatformRow, Referrers, ReleaseList, ReleaseRow,
+    ReleaseStatus, RuleRemoval, ShownImage, ShownVersion, StorageNotices, TagRow, TagsPage, Usage,
     UsedLine, VersionRow, VersionsPage, dependents_address, need_of_crate,
 };
 pub use package_list::{CrateTargets, ListedPackage, Matches, PackageList, PackageOrigin};
@@ -104,7 +104,9 @@ pub use recall::{
 };
 pub use refused_form::{RefusedForm, explains};
 pub use repository_files::RepositoryFiles;
-pub use search::{Elsewhere, FoundOwner, SearchPage, limit_query, search_address, split_format};
+pub use search::{
+    FoundOwner, SearchPage, UpstreamMatches, limit_query, search_address, split_format,
+};
 pub use settings::{CiSystem, OwnerRow, SettingsPage};
 pub use setup::{ClientSetup, FittingToken, NewToken, Setup, SetupPage, TokenSource};
 pub use sign_in::{ChooseLoginPage, ConfirmLoginPage, SignInPage, SignedOutPage};

@@ -26,7 +26,7 @@ pub(crate) use head::consequence;
 pub use head::{PackageHead, ShownVersion};
 pub use history::{EventRow, PackageHistoryPage};
 pub use image::ImageAbout;
-pub use overview::{FileAbout, OverviewPage, Specifics};
+pub use overview::{FileAbout, FormatDetails, OverviewPage};
 pub(crate) use overview::{essentials, fact, link_fact, onward};
 pub use retention::{RuleRemoval, StorageNotices};
 pub use storage::{PackageStoragePage, ReleaseList, ReleaseRow, ReleaseStatus};

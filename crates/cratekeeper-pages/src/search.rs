@@ -10,7 +10,7 @@ mod tests;
 
 use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Closeness, Format, PackageId, SearchOrder, TeamName};
-pub use elsewhere::Elsewhere;
+pub use elsewhere::UpstreamMatches;
 use maud::{Markup, html};
 pub use people::FoundOwner;
 pub(crate) use query::first_page;
@@ -33,7 +33,7 @@ pub struct SearchPage<'a> {
     pub owners: &'a [FoundOwner],
     /// Teams of the visitor.
     pub teams: &'a [&'a TeamName],
-    pub elsewhere: &'a Elsewhere,
+    pub elsewhere: &'a UpstreamMatches,
     /// If the page lists all packages and there are none: those without a version that can be used.
     pub unusable: &'a [PackageId],
     pub setup: Setup,

@@ -26,7 +26,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use answer::Answer;
-pub use asker::Asker;
+pub use asker::RecallScope;
 pub use blind_spots::blind_spots;
 use bytes::Bytes;
 use cratekeeper_api::{Recall, RecallQuestion, RecallWarning};
@@ -74,7 +74,7 @@ pub enum RecallError {
 pub async fn answer(
     app: &Arc<App>,
     question: &RecallQuestion,
-    asker: Asker,
+    asker: RecallScope,
 ) -> Result<Recall, RecallError> {
     let examining = examine(
         Arc::clone(app),
@@ -90,7 +90,7 @@ pub async fn answer(
 pub async fn answer_as_json(
     app: &Arc<App>,
     question: &RecallQuestion,
-    asker: Asker,
+    asker: RecallScope,
     limits: Limits,
 ) -> Result<impl Stream<Item = io::Result<Bytes>> + use<>, RecallError> {
     let asked = Question::parse(app, question, &asker)?;
@@ -110,7 +110,7 @@ pub async fn answer_as_json(
 async fn examine(
     shared: Arc<App>,
     mut asked: Question,
-    asker: Asker,
+    asker: RecallScope,
     limits: Limits,
 ) -> Result<Answer, RecallError> {
     let app = &shared;

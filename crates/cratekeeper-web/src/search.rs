@@ -13,7 +13,7 @@ use cratekeeper_domain::{
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::paging::page_number;
 use cratekeeper_pages::{
-    Elsewhere, Frame, PackageList, SearchPage, limit_query, search_address, split_format,
+    Frame, PackageList, SearchPage, UpstreamMatches, limit_query, search_address, split_format,
 };
 pub(super) use elsewhere::list_cached;
 pub(super) use listed::list_own;
@@ -62,7 +62,7 @@ async fn page(visit: &Visit) -> Result<String, ApiError> {
         let is_found = !owners.is_empty() || has_name(&results, &words);
         elsewhere::find(visit, &words, format, is_found).await?
     } else {
-        Elsewhere::default()
+        UpstreamMatches::default()
     };
     if number == 1 {
         elsewhere::add_cached(visit, &words, format, &results, &mut elsewhere).await?;

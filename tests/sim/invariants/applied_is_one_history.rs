@@ -13,7 +13,7 @@ pub(super) fn judge(ledger: &mut Ledger, look: &Look, violations: &mut Vec<Strin
         {
             continue;
         }
-        let Some(chain) = seen.peephole.chain_at(sequence) else {
+        let Some(chain) = seen.inspector.chain_at(sequence) else {
             continue;
         };
         let known = *ledger.chain.entry(sequence).or_insert(chain);
@@ -24,7 +24,7 @@ pub(super) fn judge(ledger: &mut Ledger, look: &Look, violations: &mut Vec<Strin
         }
         // A node that is ahead of all others must have the history that they had.
         if let Some((earlier, known)) = ledger.chain.range(..sequence).next_back()
-            && let Some(here) = seen.peephole.chain_at(*earlier)
+            && let Some(here) = seen.inspector.chain_at(*earlier)
             && here != *known
         {
             violations.push(format!(

@@ -28,7 +28,7 @@ fn remember(
     violations: &mut Vec<String>,
 ) {
     let first = ledger.committed_up_to.map_or(0, |id| id.index + 1);
-    let Some(Ok(log)) = seen.peephole.log(first) else {
+    let Some(Ok(log)) = seen.inspector.log(first) else {
         return;
     };
     for (id, hash) in log {

@@ -21,7 +21,7 @@ pub(super) fn judge(ledger: &mut Ledger, look: &Look, violations: &mut Vec<Strin
         ));
         return;
     }
-    let Some(Ok(log)) = leader.peephole.log(committed.index) else {
+    let Some(Ok(log)) = leader.inspector.log(committed.index) else {
         return;
     };
     let here = log.first().map(|(id, _)| *id);

@@ -12,7 +12,7 @@ pub(super) fn judge(ledger: &mut Ledger, look: &Look, violations: &mut Vec<Strin
             continue;
         }
         let first = read.min(committed) + u64::from(read > 0);
-        let Some(Ok(log)) = seen.peephole.log(first) else {
+        let Some(Ok(log)) = seen.inspector.log(first) else {
             continue;
         };
         for (id, hash) in log {

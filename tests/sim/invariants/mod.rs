@@ -14,7 +14,7 @@ pub(crate) mod registry;
 
 use std::collections::BTreeMap;
 
-use cratekeeper_cluster::simulation::{EntryId, Peephole, View};
+use cratekeeper_cluster::simulation::{EntryId, NodeInspector, View};
 
 pub(crate) use named_files_are_there::NamedFiles;
 
@@ -26,7 +26,7 @@ pub(crate) struct Look {
 
 pub(crate) struct ObservedNode {
     pub(crate) view: View,
-    pub(crate) peephole: Peephole,
+    pub(crate) inspector: NodeInspector,
 }
 
 /// A log entry as a node showed it.

@@ -73,7 +73,7 @@ impl NamedFiles {
     fn follow(&mut self, look: &Look) -> anyhow::Result<()> {
         let newest = look.nodes.values().max_by_key(|node| node.view.sequence);
         let ahead = newest.filter(|node| self.sequence < node.view.sequence);
-        let Some(cluster) = ahead.and_then(|node| node.peephole.cluster()) else {
+        let Some(cluster) = ahead.and_then(|node| node.inspector.cluster()) else {
             return Ok(());
         };
         loop {

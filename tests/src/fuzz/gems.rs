@@ -9,7 +9,7 @@ use cratekeeper_domain::{
 use cratekeeper_formats::gem;
 use cratekeeper_formats::gem::public::names::Names;
 use cratekeeper_formats::package::{PackageListing, ValidatedFile};
-use cratekeeper_formats::public::Standings;
+use cratekeeper_formats::public::AvailabilityMap;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
@@ -32,7 +32,7 @@ pub(super) fn gem(bytes: &[u8]) {
 /// Whatever an upstream sends, clients get lists that mean the same, and paths that stay below the index.
 fn public_lists(bytes: &[u8]) {
     if let Ok(mut inventory) = gem::public::read("kit", bytes) {
-        let (read, free) = (inventory.clone(), Standings::default());
+        let (read, free) = (inventory.clone(), AvailabilityMap::default());
         for version in &mut inventory.versions {
             version.is_listed = true;
             assert_eq!(version.files[0].path.matches('/').count(), 1);

@@ -8,7 +8,7 @@ use cratekeeper_formats::maven::path::{self, Part, Repository};
 use cratekeeper_formats::maven::public;
 use cratekeeper_formats::maven::{metadata, upload};
 use cratekeeper_formats::package::PackageListing;
-use cratekeeper_formats::public::Standings;
+use cratekeeper_formats::public::AvailabilityMap;
 
 use super::{imports, must_be_a_sentence};
 
@@ -103,7 +103,7 @@ fn public_answers(bytes: &[u8]) {
     for version in &mut list.versions {
         version.is_listed = true;
     }
-    let rendered = public::render("org.example:kit", &list, &Standings::default());
+    let rendered = public::render("org.example:kit", &list, &AvailabilityMap::default());
     let again = public::read("org.example:kit", &rendered).expect("clients get a valid list");
     assert_eq!(again.versions.len(), list.versions.len());
     assert_eq!(again.notes.get("plugins"), list.notes.get("plugins"));

@@ -1,7 +1,7 @@
 //! Fuzzes documents of public npm packages. No answer of an upstream may take a version away, change a hash, or lead clients past the mirror.
 
 use cratekeeper_formats::npm::public::{Kind, PublicDocument, merge, read, render};
-use cratekeeper_formats::public::{Availability, Standings};
+use cratekeeper_formats::public::{Availability, AvailabilityMap};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
@@ -36,7 +36,7 @@ fn must_be_served(document: &PublicDocument<'_>) {
     let record = document.to_json();
     assert_eq!(read(NAME, &record).as_ref(), Ok(document));
     let restricted = Availability::Restricted("a \"rule\"".to_owned());
-    let standings = Standings::from_iter([("0.1.0".to_owned(), restricted)]);
+    let standings = AvailabilityMap::from_iter([("0.1.0".to_owned(), restricted)]);
     for kind in [Kind::Full, Kind::Install, Kind::Abbreviated] {
         let json = render(document, &standings, kind, URL);
         serde_json::from_slice::<&RawValue>(&json).expect("clients get JSON");

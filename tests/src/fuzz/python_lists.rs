@@ -1,6 +1,6 @@
 //! Fuzzes lists of public Python packages. No answer of an upstream may take a file away, change a hash, or lead clients past the mirror.
 
-use cratekeeper_formats::public::{Availability, Standings};
+use cratekeeper_formats::public::{Availability, AvailabilityMap};
 use cratekeeper_formats::pypi::index::{Form, Links};
 use cratekeeper_formats::pypi::public::{Project, merge, old_links, read, render};
 
@@ -41,7 +41,7 @@ pub(super) fn answer(bytes: &[u8]) {
 fn must_be_served(project: &Project) {
     assert_eq!(Project::from_json(&project.to_json()).as_ref(), Ok(project));
     let restricted = Availability::Restricted("a \"rule\"".to_owned());
-    let standings = Standings::from_iter([("1.0".to_owned(), restricted)]);
+    let standings = AvailabilityMap::from_iter([("1.0".to_owned(), restricted)]);
     let versions = project.versions();
     for form in [Form::Json, Form::Html] {
         let page = render(project, &standings, form, Links::Relative, URL);

@@ -9,7 +9,7 @@ use cratekeeper_faults::point;
 use tokio::time::sleep;
 
 use crate::node::Node;
-use crate::store::{Database, FOLLOWERS, Generation, StorageError, catch_up_search};
+use crate::store::{BACKFILLED_PROJECTIONS, Database, Generation, StorageError, catch_up_search};
 
 /// Time between two looks for another generation of the state.
 const GENERATION_CHECK_INTERVAL: Duration = Duration::from_millis(300);
@@ -44,7 +44,7 @@ impl Node {
             self.state.search_texts.forget_all();
             tracing::info!(ms = time.as_millis(), "search is ready");
         }
-        for rows in &FOLLOWERS {
+        for rows in &BACKFILLED_PROJECTIONS {
             if let Some(time) = self.add_missing(live, |database| rows.catch_up(database))? {
                 tracing::info!(ms = time.as_millis(), "added missing rows of {}", rows.name);
             }

@@ -2,16 +2,16 @@
 
 use cratekeeper_domain::{AccountEvent, Event, Login, Role, StreamId};
 
+use super::backfill::BackfilledProjection;
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, META_ADMINISTRATORS, administrator};
-use super::followers::Follower;
 use super::origin::Origin;
 use super::staged::StagedWrites;
 use super::values::stored;
 
-pub(super) const ROWS: Follower =
-    Follower { name: "administrators", cursor: META_ADMINISTRATORS, project };
+pub(super) const ROWS: BackfilledProjection =
+    BackfilledProjection { name: "administrators", cursor: META_ADMINISTRATORS, project };
 
 fn project(
     staged: &mut StagedWrites<'_>,

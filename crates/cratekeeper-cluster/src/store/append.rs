@@ -6,7 +6,7 @@ use cratekeeper_wire::pb::{event as pb, state};
 use cratekeeper_wire::{chain_hash, decode_event, leaf_hash, record_bytes};
 use prost::Message;
 
-use super::FOLLOWERS;
+use super::BACKFILLED_PROJECTIONS;
 use super::crate_rows::CrateRows;
 use super::credential_rows::{project_account, project_session};
 use super::error::{StorageError, too_new};
@@ -88,8 +88,8 @@ fn derive(
 ) -> Result<(), StorageError> {
     project(staged, stream, event, origin, leaf)?;
     project_sboms(staged, stream, event, origin)?;
-    search_rows::follow(staged, origin.sequence, stream, event)?;
-    FOLLOWERS.iter().try_for_each(|follower| follower.follow(staged, stream, event, origin))
+    search_rows::add_event(staged, origin.sequence, stream, event)?;
+    BACKFILLED_PROJECTIONS.iter().try_for_each(|rows| rows.add_event(staged, stream, event, origin))
 }
 
 /// Returns the position of the newest event in a stream, or 0 if it has none.

@@ -101,7 +101,7 @@ impl Family {
     /// `--verify` compares them byte for byte. Snapshots contain all rows.
     ///
     /// To add rows to [`Family::Meta`], add their prefix here. If the history can already contain events for them, because older releases
-    /// store these events, too, also add the missing rows in the background, with a `Follower`.
+    /// store these events, too, also add the missing rows in the background, with a `BackfilledProjection`.
     pub(crate) const DERIVED: [(Family, &[u8]); 17] = [
         (Family::Chain, b""),
         (Family::Streams, b""),

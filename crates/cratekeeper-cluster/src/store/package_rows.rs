@@ -11,18 +11,19 @@ use cratekeeper_wire::pb::state::{
 };
 use prost::Message;
 
+use super::backfill::BackfilledProjection;
 use super::error::{StorageError, missing_event};
 use super::families::{
     Family, META_PACKAGES, package_file, package_file_name, package_keep, package_retired,
     package_row, package_version,
 };
-use super::followers::Follower;
 use super::origin::Origin;
 use super::package_values::{package_of, row_of, set_mark, version_of};
 use super::staged::StagedWrites;
 use super::values::recorded;
 
-pub(super) const ROWS: Follower = Follower { name: "packages", cursor: META_PACKAGES, project };
+pub(super) const ROWS: BackfilledProjection =
+    BackfilledProjection { name: "packages", cursor: META_PACKAGES, project };
 
 /// Ignores the same events as `StreamState::fold`.
 fn project(

@@ -10,18 +10,19 @@ use cratekeeper_domain::{
 use cratekeeper_wire::pb::state::ProjectReleaseRow;
 use prost::Message;
 
+use super::backfill::BackfilledProjection;
 use super::database::Database;
 use super::error::{StorageError, missing_event};
 use super::families::{
     Family, META_PROJECTS, PROJECT_RELEASES, numbered, prefix, project_blob, project_issuer,
     project_release,
 };
-use super::followers::Follower;
 use super::origin::Origin;
 use super::staged::StagedWrites;
 use super::values::{decode_into, number, recorded, stored};
 
-pub(super) const ROWS: Follower = Follower { name: "projects", cursor: META_PROJECTS, project };
+pub(super) const ROWS: BackfilledProjection =
+    BackfilledProjection { name: "projects", cursor: META_PROJECTS, project };
 
 fn project(
     staged: &mut StagedWrites<'_>,

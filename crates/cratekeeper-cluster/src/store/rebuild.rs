@@ -11,7 +11,7 @@ use super::error::StorageError;
 use super::families::Family;
 use super::generation::Generations;
 use super::replay::{Replay, ReplayError};
-use super::{FOLLOWERS, catch_up_search};
+use super::{BACKFILLED_PROJECTIONS, catch_up_search};
 use crate::api::RebuildOutcome;
 
 /// Number of events that are folded before the next ones are read.
@@ -26,7 +26,7 @@ pub(crate) fn rebuild(
     let generations = Generations::open(directory)?;
     let live = generations.live();
     while catch_up_search(&live)? {}
-    for rows in &FOLLOWERS {
+    for rows in &BACKFILLED_PROJECTIONS {
         while rows.catch_up(&live)? {}
     }
     let (number, path) = generations.next_path()?;

@@ -10,16 +10,17 @@ use cratekeeper_wire::Wire;
 use cratekeeper_wire::pb::event as pb;
 use prost::Message;
 
+use super::backfill::BackfilledProjection;
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, META_MARKS, named, prefix};
-use super::followers::Follower;
 use super::moment::Moment;
 use super::origin::Origin;
 use super::staged::StagedWrites;
 use super::values::{decode, number};
 
-pub(super) const ROWS: Follower = Follower { name: "marks", cursor: META_MARKS, project };
+pub(super) const ROWS: BackfilledProjection =
+    BackfilledProjection { name: "marks", cursor: META_MARKS, project };
 
 const DELETIONS: &str = "mark-deletion";
 const USES: &str = "mark-use";

@@ -108,7 +108,7 @@ pub(crate) fn newest_indexed(staged: &StagedWrites<'_>) -> Result<u64, StorageEr
 
 /// Adds one event to the rows, after everything else was folded from it. Does nothing while an earlier event is missing. In that case
 /// `catch_up` has not finished yet and will add this event, too.
-pub(super) fn follow(
+pub(super) fn add_event(
     staged: &mut StagedWrites<'_>,
     sequence: u64,
     stream: &StreamId,
@@ -164,7 +164,7 @@ pub(super) fn catch_up_by(database: &Database, bytes: usize) -> Result<bool, Sto
     }
     for record in records(database, after, newest, bytes)? {
         let recorded = recorded(&record)?;
-        follow(&mut staged, recorded.sequence, &recorded.stream, &recorded.event)?;
+        add_event(&mut staged, recorded.sequence, &recorded.stream, &recorded.event)?;
     }
     staged.write()?;
     Ok(true)

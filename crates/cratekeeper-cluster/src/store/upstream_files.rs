@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{
-    Checksum, CrateVerdicts, StreamId, StreamState, UpstreamCrate, UpstreamCrateId, Verdict,
+    Checksum, CrateVerdicts, PolicyVerdict, StreamId, StreamState, UpstreamCrate, UpstreamCrateId,
     Version,
 };
 use flate2::Compression;
@@ -164,7 +164,7 @@ impl UpstreamFile {
 
 /// The rules for a version that anyone can use.
 static NO_RULES: DownloadRules =
-    DownloadRules { verdict: Verdict::Free, watched_by: None, needs_license: false };
+    DownloadRules { verdict: PolicyVerdict::Free, watched_by: None, needs_license: false };
 
 impl UpstreamTarball {
     fn new(checksum: Checksum, rules: DownloadRules) -> UpstreamTarball {

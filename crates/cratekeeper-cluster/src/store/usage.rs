@@ -32,13 +32,14 @@ use cratekeeper_wire::pb::state::{UsageFile, UsageReleaseRow, UsageRow};
 use ledger::Ledger;
 use prost::Message;
 
+use super::backfill::BackfilledProjection;
 use super::error::StorageError;
 use super::families::{Family, META_USAGE, named};
-use super::followers::Follower;
 use super::origin::Origin;
 use super::staged::StagedWrites;
 
-pub(super) const ROWS: Follower = Follower { name: "usage", cursor: META_USAGE, project };
+pub(super) const ROWS: BackfilledProjection =
+    BackfilledProjection { name: "usage", cursor: META_USAGE, project };
 
 const PACKAGES: &str = "usage-package";
 const MIRRORS: &str = "usage-mirror";

@@ -211,7 +211,8 @@ mod tests {
     use super::*;
     use crate::test_registry::rule;
     use crate::{
-        Effect, MirroredFacts, Policy, PublicFacts, PublicId, PythonRange, Requirement, Verdict,
+        Effect, MirroredFacts, Policy, PolicyVerdict, PublicFacts, PublicId, PythonRange,
+        Requirement,
     };
 
     fn denial(name: &str, package: &str, version: Option<Condition>) -> Rule {
@@ -223,7 +224,7 @@ mod tests {
         rule(name, Effect::Deny, &conditions)
     }
 
-    fn verdict(policy: &Policy, package: &str, version: &str) -> Verdict {
+    fn verdict(policy: &Policy, package: &str, version: &str) -> PolicyVerdict {
         let id = PublicId::parse_stored(&format!("up/{package}")).unwrap();
         let facts = MirroredFacts {
             version,
@@ -256,7 +257,7 @@ mod tests {
                     tried.rules.insert(rule.name.clone(), rule.clone());
                     for asked in versions.split(' ') {
                         let expected = verdict(&tried, package, asked);
-                        denied += usize::from(expected != Verdict::Free);
+                        denied += usize::from(expected != PolicyVerdict::Free);
                         let found = verdict(&indexed, package, asked);
                         assert_eq!(found, expected, "{asked} {rule:?}");
                     }

@@ -17,7 +17,7 @@ use crate::mirror::rule::{Condition, Effect, Rule};
 
 /// Whether clients can use a version. `until_ms` is the time at which the rule stops matching.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Verdict {
+pub enum PolicyVerdict {
     Free,
     /// See [`Effect::Hide`].
     Hidden {
@@ -46,19 +46,19 @@ pub type CratePolicy<'a> = PackagePolicy<'a, Version>;
 pub type PublicPolicy<'a> = PackagePolicy<'a, str>;
 
 impl<'a, V: Display + PartialEq + ?Sized> PackagePolicy<'a, V> {
-    pub fn verdict(&self, facts: &MirroredFacts<'_, V>, now_ms: u64) -> Verdict {
+    pub fn verdict(&self, facts: &MirroredFacts<'_, V>, now_ms: u64) -> PolicyVerdict {
         let refusing = self.refusing(facts, now_ms).into_iter();
         let enforced = refusing.filter(|rule| !rule.watch);
         // Of rules with the same effect, this returns the first by name.
         let Some(strongest) = enforced.min_by_key(|rule| rule.effect) else {
-            return Verdict::Free;
+            return PolicyVerdict::Free;
         };
         let rule = strongest.name.clone();
         let until_ms = strongest.ends(facts).min();
         match strongest.effect {
-            Effect::Allow => Verdict::Free,
-            Effect::Deny => Verdict::Denied { rule, until_ms },
-            Effect::Hide => Verdict::Hidden { rule, until_ms },
+            Effect::Allow => PolicyVerdict::Free,
+            Effect::Deny => PolicyVerdict::Denied { rule, until_ms },
+            Effect::Hide => PolicyVerdict::Hidden { rule, until_ms },
         }
     }
 
@@ -163,7 +163,7 @@ impl<'a, V: Display + PartialEq + ?Sized> PackagePolicy<'a, V> {
         // Without any license, every such condition matches.
         let license = Some("");
         let verdict = self.verdict(&MirroredFacts { license, ..*facts }, now_ms);
-        matches!(verdict, Verdict::Denied { .. })
+        matches!(verdict, PolicyVerdict::Denied { .. })
     }
 
     /// Returns the next time at which the verdict on a version can change by itself.
@@ -260,9 +260,13 @@ mod tests {
             None => String::new(),
         };
         match policy.about(&krate).verdict(&facts, NOW_MS) {
-            Verdict::Free => "free".to_owned(),
-            Verdict::Hidden { rule, until_ms } => format!("hidden by {rule}{}", in_hours(until_ms)),
-            Verdict::Denied { rule, until_ms } => format!("denied by {rule}{}", in_hours(until_ms)),
+            PolicyVerdict::Free => "free".to_owned(),
+            PolicyVerdict::Hidden { rule, until_ms } => {
+                format!("hidden by {rule}{}", in_hours(until_ms))
+            }
+            PolicyVerdict::Denied { rule, until_ms } => {
+                format!("denied by {rule}{}", in_hours(until_ms))
+            }
         }
     }
 
@@ -344,7 +348,7 @@ mod tests {
         ] {
             let policy = policy(&rules);
             let about = policy.about(&other);
-            assert_eq!(about.verdict(&facts, NOW_MS), Verdict::Free);
+            assert_eq!(about.verdict(&facts, NOW_MS), PolicyVerdict::Free);
             assert_eq!(about.needs_license(&facts, NOW_MS), needed, "{rules:?}");
             assert_eq!(about.depends_on_licenses(), can_matter, "{rules:?}");
         }

@@ -32,7 +32,7 @@ pub struct FirstDownload {
 
 /// When a client had any of the versions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Possession {
+pub struct UsePeriod {
     pub first_day: u64,
     pub last_day: u64,
     /// False if only audits have named them.
@@ -71,7 +71,7 @@ pub(super) struct Trace {
 pub(super) struct Client {
     /// The first day with any download or audit, by source.
     pub(super) sources: BTreeMap<usize, u64>,
-    possession: Option<Possession>,
+    possession: Option<UsePeriod>,
 }
 
 #[derive(Debug)]
@@ -188,10 +188,10 @@ impl KnownDownloads {
     }
 
     /// Returns everyone who had a suspect, in order. Clients without a name come last.
-    pub fn holders(&self) -> impl Iterator<Item = (Option<&str>, Possession)> {
+    pub fn holders(&self) -> impl Iterator<Item = (Option<&str>, UsePeriod)> {
         let possession = |client: u32| self.clients[client as usize].possession;
         let unnamed = [KnownDownloads::UNNAMED, KnownDownloads::UNRECORDED_PERSON];
-        let of_unnamed = unnamed.into_iter().filter_map(possession).reduce(Possession::and);
+        let of_unnamed = unnamed.into_iter().filter_map(possession).reduce(UsePeriod::and);
         let named = self.numbers.iter();
         let of_named = named.filter_map(move |(name, it)| Some((Some(&**name), possession(*it)?)));
         of_named.chain(of_unnamed.map(|possession| (None, possession)))
@@ -239,9 +239,9 @@ fn seek(holdings: &[Holding], start: usize, client: u32) -> usize {
     start + near.partition_point(|holding| holding.client < client)
 }
 
-impl Possession {
-    fn and(self, other: Possession) -> Possession {
-        Possession {
+impl UsePeriod {
+    fn and(self, other: UsePeriod) -> UsePeriod {
+        UsePeriod {
             first_day: self.first_day.min(other.first_day),
             last_day: self.last_day.max(other.last_day),
             downloaded: self.downloaded || other.downloaded,
@@ -251,7 +251,7 @@ impl Possession {
 
 impl Client {
     fn possess(&mut self, day: u64, downloaded: bool) {
-        let new = Possession { first_day: day, last_day: day, downloaded };
+        let new = UsePeriod { first_day: day, last_day: day, downloaded };
         self.possession = Some(self.possession.map_or(new, |known| known.and(new)));
     }
 }

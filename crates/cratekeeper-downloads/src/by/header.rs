@@ -30,7 +30,7 @@ const LACKS_AUDITS: &str = "audits-incomplete";
 
 /// What the record of a day lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Lack {
+pub enum DownloadLogGap {
     /// It does not exist, or cannot be read.
     Record,
     /// It was lost and begun again, or had no space for some downloads.
@@ -139,7 +139,7 @@ impl Header {
     }
 
     /// Returns what the record lacks about a period.
-    pub(super) fn lacks(&self, from: OffsetDateTime, now: OffsetDateTime) -> Vec<Lack> {
+    pub(super) fn lacks(&self, from: OffsetDateTime, now: OffsetDateTime) -> Vec<DownloadLogGap> {
         let wanted = Span::within(self.day, from, now);
         let is_short = wanted.until - wanted.from <= TOLERATED_SECONDS;
         // Not counted from the ends of the day, because a crash near midnight would then leave no trace.
@@ -147,14 +147,14 @@ impl Header {
         let end = second_of(self.day, now - CURRENT_FOR);
         let is_today = self.day == now.date();
         let of_node = |(node, spans): (&u64, &Vec<Span>)| match &spans[..] {
-            [] => (!is_short).then_some(Lack::Node(*node)),
+            [] => (!is_short).then_some(DownloadLogGap::Node(*node)),
             [only] if only.from <= begin && end <= only.until => None,
-            [.., last] if is_today && last.until < end => Some(Lack::Node(*node)),
-            _ => Some(Lack::PartOfNode(*node)),
+            [.., last] if is_today && last.until < end => Some(DownloadLogGap::Node(*node)),
+            _ => Some(DownloadLogGap::PartOfNode(*node)),
         };
-        let mut lacks: Vec<Lack> = self.nodes.iter().filter_map(of_node).collect();
-        lacks.extend(self.lacks_downloads.then_some(Lack::Downloads));
-        lacks.extend(self.lacks_audits.then_some(Lack::Audits));
+        let mut lacks: Vec<DownloadLogGap> = self.nodes.iter().filter_map(of_node).collect();
+        lacks.extend(self.lacks_downloads.then_some(DownloadLogGap::Downloads));
+        lacks.extend(self.lacks_audits.then_some(DownloadLogGap::Audits));
         lacks
     }
 

@@ -9,7 +9,7 @@ use time::{Date, OffsetDateTime};
 use tokio::sync::Semaphore;
 
 use super::downloader::subject;
-use super::header::Lack;
+use super::header::DownloadLogGap;
 use super::parts::{Part, Parts};
 use super::record::{Evidence, Line};
 use super::scan::{Coverage, Scope, UnwrittenRecord, Visit};
@@ -191,7 +191,7 @@ impl DownloadedBy {
             Ok(search) => (search.found, coverage),
             Err(_) => {
                 coverage.store_failed = true;
-                coverage.gaps.insert((now.date(), Lack::Record));
+                coverage.gaps.insert((now.date(), DownloadLogGap::Record));
                 (T::default(), coverage)
             }
         }

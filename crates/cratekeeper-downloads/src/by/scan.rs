@@ -18,7 +18,7 @@ use tokio::task::JoinError;
 use tokio::time::timeout;
 use zstd::zstd_safe::DCtx;
 
-use super::header::{Header, Lack};
+use super::header::{DownloadLogGap, Header};
 use super::parts::{Part, Parts};
 use super::record::{Line, Reader, read_header};
 use super::{DownloadedBy, RECORDED_DAYS, first_day, name_of};
@@ -47,7 +47,7 @@ pub struct Coverage {
     /// Beginning of the oldest record that was asked for and exists.
     pub since: Option<OffsetDateTime>,
     /// Includes the days before `since`.
-    pub gaps: BTreeSet<(Date, Lack)>,
+    pub gaps: BTreeSet<(Date, DownloadLogGap)>,
     /// Records that exist may be among the missing ones.
     pub store_failed: bool,
     /// Nodes that have not answered, each with the time up to which the records have its downloads.
@@ -224,7 +224,9 @@ impl Coverage {
     /// does not count.
     pub fn missing_day(&self) -> Option<Date> {
         let mut gaps = self.gaps.iter();
-        let last = gaps.rfind(|(_, lack)| !matches!(lack, Lack::PartOfNode(_) | Lack::Audits));
+        let last = gaps.rfind(|(_, lack)| {
+            !matches!(lack, DownloadLogGap::PartOfNode(_) | DownloadLogGap::Audits)
+        });
         last.map(|(day, _)| *day)
     }
 
@@ -237,15 +239,15 @@ impl Coverage {
         now: OffsetDateTime,
     ) {
         let Some(unwritten) = unwritten else {
-            self.gaps.insert((now.date(), Lack::Downloads));
+            self.gaps.insert((now.date(), DownloadLogGap::Downloads));
             return;
         };
         let day = unwritten.day;
         let Some(stored) = headers.get_mut(&day) else {
             return;
         };
-        self.gaps.extend(unwritten.lacks_downloads.then_some((day, Lack::Downloads)));
-        self.gaps.extend(unwritten.lacks_audits.then_some((day, Lack::Audits)));
+        self.gaps.extend(unwritten.lacks_downloads.then_some((day, DownloadLogGap::Downloads)));
+        self.gaps.extend(unwritten.lacks_audits.then_some((day, DownloadLogGap::Audits)));
 
         let Some((node, span)) = node.zip(unwritten.spans().next()) else {
             return;
@@ -265,7 +267,7 @@ impl Coverage {
             Some(header) => header.lacks(*self.since.get_or_insert(header.begin()), now),
             // Nodes create the record of today within a minute after midnight.
             None if day > (now - CURRENT_FOR).date() => Vec::new(),
-            None => vec![Lack::Record],
+            None => vec![DownloadLogGap::Record],
         };
         self.gaps.extend(lacks.into_iter().map(|lack| (day, lack)));
         for (node, until) in &mut self.silent {

@@ -93,7 +93,7 @@ impl DownloadedBy {
     }
 
     /// Returns what the records lack since they began.
-    async fn lacks(&self, now: OffsetDateTime) -> Vec<(Date, Lack)> {
+    async fn lacks(&self, now: OffsetDateTime) -> Vec<(Date, DownloadLogGap)> {
         let (_, coverage) = self.users_at(now, subject(npm("react"), "1.0.0")).await;
         let (since, gaps) = (coverage.since.unwrap(), coverage.gaps.into_iter());
         gaps.filter(|(day, _)| *day >= since.date()).collect()
@@ -202,7 +202,7 @@ async fn a_lost_part_or_write_makes_its_day_incomplete() {
         }
         for minute in 3..=4 {
             let lacks = node.lacks(NOON + minute * MINUTE).await;
-            assert_eq!(lacks, [(NOON.date(), Lack::Downloads)]);
+            assert_eq!(lacks, [(NOON.date(), DownloadLogGap::Downloads)]);
             node.download("react", &person("carol"), NOON);
             node.write_at(NOON + minute * MINUTE).await;
         }
@@ -224,7 +224,7 @@ async fn a_restart_shows_a_gap_only_after_a_crash_and_then_immediately() {
         let scanning =
             restarted.scan_at(now, scope, unwritten.collect(), &mut coverage, ((), skip));
         scanning.await.unwrap();
-        let gap = has_crashed.then_some((NOON.date(), Lack::PartOfNode(1)));
+        let gap = has_crashed.then_some((NOON.date(), DownloadLogGap::PartOfNode(1)));
         assert_eq!(coverage.gaps, BTreeSet::from_iter(gap));
     }
 }
@@ -316,7 +316,7 @@ async fn answers_name_missing_days_and_nodes() {
     // The second node has stopped writing.
     first.write_at(day(1) + HOUR).await;
     let lacks = first.lacks(day(1) + HOUR).await;
-    assert_eq!(lacks, [(day(1).date(), Lack::Node(2))]);
+    assert_eq!(lacks, [(day(1).date(), DownloadLogGap::Node(2))]);
     first.write_at(day(2)).await;
     let restarted = store.node(2, 2, day(3));
     for number in 3..=5 {
@@ -328,10 +328,10 @@ async fn answers_name_missing_days_and_nodes() {
     fs::remove_file(store.path(day(4))).unwrap();
     assert_eq!(first.missing_day(1, day(5)).await, Some(day(4).date()));
     let expected = [
-        (day(1).date(), Lack::PartOfNode(2)),
-        (day(2).date(), Lack::Node(2)),
-        (day(3).date(), Lack::PartOfNode(2)),
-        (day(4).date(), Lack::Record),
+        (day(1).date(), DownloadLogGap::PartOfNode(2)),
+        (day(2).date(), DownloadLogGap::Node(2)),
+        (day(3).date(), DownloadLogGap::PartOfNode(2)),
+        (day(4).date(), DownloadLogGap::Record),
     ];
     assert_eq!(first.lacks(day(5)).await, expected);
 }
@@ -344,7 +344,7 @@ async fn a_short_gap_counts_also_near_midnight() {
         let restarted = store.node(1, 1, start + 4 * MINUTE);
         restarted.write_at(start + HOUR).await;
         let lacks = restarted.lacks(start + HOUR).await;
-        assert_eq!(lacks[0], (start.date(), Lack::PartOfNode(1)));
+        assert_eq!(lacks[0], (start.date(), DownloadLogGap::PartOfNode(1)));
     }
 }
 
@@ -363,7 +363,7 @@ async fn a_lost_or_corrupt_record_makes_its_day_incomplete() {
         assert_eq!(node.missing_day(0, NOON).await, Some(NOON.date()));
         node.write_at(NOON + MINUTE).await;
         let lacks = node.lacks(NOON + MINUTE).await;
-        assert_eq!(lacks, [(NOON.date(), Lack::Downloads)]);
+        assert_eq!(lacks, [(NOON.date(), DownloadLogGap::Downloads)]);
     }
 }
 
@@ -419,7 +419,7 @@ async fn audits_of_one_client_displace_nothing_else() {
         sizes.push(text.len());
     }
     assert!(sizes[1] < sizes[0] + 300, "{sizes:?}");
-    assert_eq!(node.lacks(NOON).await, [(NOON.date(), Lack::Audits)]);
+    assert_eq!(node.lacks(NOON).await, [(NOON.date(), DownloadLogGap::Audits)]);
     assert_eq!(node.missing_day(0, NOON).await, None);
 }
 

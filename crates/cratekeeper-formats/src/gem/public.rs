@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::index::release;
 use super::marshal::PublishedGem;
-use crate::public::{Inventory, InventoryFile, InventoryVersion, Standings, invalid};
+use crate::public::{AvailabilityMap, Inventory, InventoryFile, InventoryVersion, invalid};
 pub use examined::{GemInspection, examine};
 use line::Line;
 
@@ -58,14 +58,14 @@ pub fn needed_gems(inventory: &Inventory) -> BTreeSet<String> {
 }
 
 /// Returns the `info` that clients get: the upstream's lines, without those of refused versions.
-pub fn render(_name: &str, inventory: &Inventory, standings: &Standings) -> Vec<u8> {
+pub fn render(_name: &str, inventory: &Inventory, standings: &AvailabilityMap) -> Vec<u8> {
     let lines = inventory.offered(standings).map(|it| it.text.as_str());
     let lines = [SEPARATOR].into_iter().chain(lines);
     lines.flat_map(|line| [line, "\n"]).collect::<String>().into()
 }
 
 /// Returns the same versions as JSON, the newest first. Programs that update dependencies read it.
-pub fn render_releases(inventory: &Inventory, standings: &Standings) -> Vec<u8> {
+pub fn render_releases(inventory: &Inventory, standings: &AvailabilityMap) -> Vec<u8> {
     let describe = |version: &InventoryVersion| {
         let line = Line::parse(&version.text)?;
         let (checksum, time_ms) = (line.checksum(), version.time_ms().unwrap_or(0));
@@ -81,7 +81,7 @@ pub fn render_releases(inventory: &Inventory, standings: &Standings) -> Vec<u8> 
 pub fn render_specification(
     name: &str,
     inventory: &Inventory,
-    standings: &Standings,
+    standings: &AvailabilityMap,
     version: &str,
 ) -> Option<Vec<u8>> {
     let found = inventory.offered(standings).find(|it| it.version == version)?;
@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn only_refused_versions_are_missing() {
         let inventory = listed(&info());
-        let with = |standing| Standings::from_iter([("1.0.0".to_owned(), standing)]);
+        let with = |standing| AvailabilityMap::from_iter([("1.0.0".to_owned(), standing)]);
         let hidden = with(Availability::Deprecated(String::new()));
         assert_eq!(render("", &inventory, &hidden), info().as_bytes());
         let refused = with(Availability::Restricted(String::new()));

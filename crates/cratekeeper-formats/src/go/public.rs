@@ -13,7 +13,7 @@ use cratekeeper_domain::limits::VERSION_CHARS_MAX;
 use serde::Deserialize;
 
 use super::path::escape;
-use crate::public::{Availability, Inventory, InventoryVersion, Standings, invalid};
+use crate::public::{Availability, AvailabilityMap, Inventory, InventoryVersion, invalid};
 pub use excerpt::Excerpt;
 pub use hash::hash_of;
 pub use head::{Head, Tree};
@@ -99,7 +99,7 @@ pub fn preferred<'a>(versions: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
 }
 
 /// Returns the versions that new builds can choose. A build that uses a hidden one names it exactly, and needs no list.
-pub fn render(_module: &str, inventory: &Inventory, standings: &Standings) -> Vec<u8> {
+pub fn render(_module: &str, inventory: &Inventory, standings: &AvailabilityMap) -> Vec<u8> {
     let offered = inventory.offered(standings).map(|it| it.version.as_str());
     let free = offered.filter(|it| *standings.of(it) == Availability::Free && !names_commit(it));
     let mut versions: Vec<_> = free.filter_map(|it| Some((parse(it)?, it))).collect();

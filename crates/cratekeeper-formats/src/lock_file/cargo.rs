@@ -6,7 +6,7 @@ use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{Format, Rejection, is_crates_io, mirror_at};
 use serde::Deserialize;
 
-use crate::sbom::{Component, Doubt, Sbom};
+use crate::sbom::{Component, Sbom, UncheckedReason};
 
 /// The part of a `Cargo.lock` that names packages.
 #[derive(Deserialize)]
@@ -105,7 +105,7 @@ pub fn to_sbom(packages: &[LockedPackage]) -> Sbom {
         sbom.add_local_crate(name, version);
         // Unlike a directory of the project, a Git repository is usually the work of others.
         if package.source.is_some() {
-            sbom.add(Component::without_url(name, version, Doubt::NoRegistry), []);
+            sbom.add(Component::without_url(name, version, UncheckedReason::NoRegistry), []);
         }
     }
     sbom

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::document::invalid;
 use super::file::{ChangedFile, ListedFile};
 use super::integrity::Integrity;
-use super::standing::Standings;
+use super::standing::AvailabilityMap;
 use super::versions::{PublicVersion, PublicVersions};
 use crate::maven::public::{PublicFileName, pom_name};
 use crate::{gem, go, maven};
@@ -195,14 +195,14 @@ impl Inventory {
     /// Returns the versions that our list has.
     pub fn offered<'a>(
         &'a self,
-        standings: &'a Standings,
+        standings: &'a AvailabilityMap,
     ) -> impl Iterator<Item = &'a InventoryVersion> {
         let listed = self.versions.iter().filter(|it| it.is_listed);
         listed.filter(|it| !standings.is_restricted(&it.version))
     }
 
     /// Renders our list.
-    pub fn render(&self, id: &PublicId, standings: &Standings) -> Vec<u8> {
+    pub fn render(&self, id: &PublicId, standings: &AvailabilityMap) -> Vec<u8> {
         match ListFormat::of(id.format()) {
             Some(ListFormat::Maven) => maven::public::render(id.name(), self, standings),
             Some(ListFormat::Go) => go::public::render(id.name(), self, standings),

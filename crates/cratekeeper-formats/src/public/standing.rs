@@ -15,7 +15,7 @@ pub enum Availability {
 
 /// What has no entry is free.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
-pub struct Standings {
+pub struct AvailabilityMap {
     pub versions: BTreeMap<String, Availability>,
     /// By name: files whose standing differs from that of their version, such as a new wheel of an old version.
     pub files: BTreeMap<String, Availability>,
@@ -23,7 +23,7 @@ pub struct Standings {
     pub almost_free: BTreeSet<String>,
 }
 
-impl Standings {
+impl AvailabilityMap {
     pub fn of(&self, version: &str) -> &Availability {
         self.versions.get(version).unwrap_or(&Availability::Free)
     }
@@ -38,8 +38,8 @@ impl Standings {
 }
 
 /// Collects the standings of versions.
-impl FromIterator<(String, Availability)> for Standings {
-    fn from_iter<I: IntoIterator<Item = (String, Availability)>>(versions: I) -> Standings {
-        Standings { versions: versions.into_iter().collect(), ..Standings::default() }
+impl FromIterator<(String, Availability)> for AvailabilityMap {
+    fn from_iter<I: IntoIterator<Item = (String, Availability)>>(versions: I) -> AvailabilityMap {
+        AvailabilityMap { versions: versions.into_iter().collect(), ..AvailabilityMap::default() }
     }
 }

@@ -6,7 +6,7 @@ use cratekeeper_domain::format::prerelease::looks_unfinished;
 use cratekeeper_domain::{Format, PythonVersion};
 
 use super::file::{ListedFile, text_bytes};
-use super::standing::Standings;
+use super::standing::AvailabilityMap;
 use crate::{npm, pypi};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -69,7 +69,7 @@ impl PublicVersions {
     }
 
     /// Returns the version that a client gets if it names none.
-    pub fn latest(&self, format: Format, standings: &Standings) -> Option<&str> {
+    pub fn latest(&self, format: Format, standings: &AvailabilityMap) -> Option<&str> {
         let versions = self.versions.iter().map(|it| it.version.as_str());
         match format {
             Format::Pypi => pypi::public::latest(&self.versions, standings),

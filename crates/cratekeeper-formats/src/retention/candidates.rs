@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use cratekeeper_domain::{RetentionRule, VersionSelection, day_of};
 
-use super::outcome::{Fate, StayReason};
+use super::outcome::{RetentionOutcome, StayReason};
 use super::release::ReleaseTag;
 use super::tags::matches;
 
@@ -66,7 +66,7 @@ pub(super) fn apply<'a>(
     candidates: &[Candidate<'a>],
     known_since: u32,
     pauses: &[Range<u32>],
-    fates: &mut [Option<Fate<'a>>],
+    fates: &mut [Option<RetentionOutcome<'a>>],
 ) {
     let keep = rule.keep as usize;
     let build = |&(time_ms, at): &(u64, usize)| Some((candidates[at].built_at_ms?, time_ms, at));
@@ -100,12 +100,12 @@ pub(super) fn apply<'a>(
                 .or(other_tag.copied().map(|tag| StayReason::Tag(&tag.name)))
                 .or(is_new.then_some(StayReason::Newest(&rule.name)))
                 .or(was_pulled_last.then_some(StayReason::PulledLast(&rule.name)));
-            let goes = Fate::Goes {
+            let goes = RetentionOutcome::Goes {
                 day: first_day_unused(candidate.used_on.max(known_since), rule, pauses),
                 rule: &rule.name,
             };
 
-            let fate = reason.map_or(goes, Fate::Stays);
+            let fate = reason.map_or(goes, RetentionOutcome::Stays);
             fates[at] = Some(fates[at].map_or(fate, |earlier| earlier.or_later(fate)));
         }
     }

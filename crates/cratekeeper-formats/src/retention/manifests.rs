@@ -6,7 +6,7 @@ use cratekeeper_domain::RetentionRule;
 use cratekeeper_domain::limits::TAGS_PER_REMOVAL_MAX;
 
 use super::candidates::{Candidate, Kind, Pulls};
-use super::outcome::{Fate, StayReason, Unit};
+use super::outcome::{RetentionOutcome, StayReason, Unit};
 use super::release::{ReleaseFacts, ReleaseTag};
 use super::tags::highest_version_tags;
 use crate::image::attached::{subject_of, tags_about};
@@ -126,7 +126,7 @@ impl<'a> ManifestGraph<'a> {
     /// Returns the manifests as units, in the order of removal.
     pub(super) fn units(
         &self,
-        decide: impl FnOnce(&[Candidate<'a>]) -> Vec<Fate<'a>>,
+        decide: impl FnOnce(&[Candidate<'a>]) -> Vec<RetentionOutcome<'a>>,
     ) -> Vec<Unit<'a>> {
         let (upward, circular) = self.belongings_first();
         let candidates = self.candidates(&upward);
@@ -140,7 +140,7 @@ impl<'a> ManifestGraph<'a> {
             units.push(Unit {
                 releases: vec![at],
                 used_on: self.manifests[at].used_on(),
-                fate: Fate::Stays(StayReason::Circular),
+                fate: RetentionOutcome::Stays(StayReason::Circular),
             });
         }
 
@@ -153,8 +153,8 @@ impl<'a> ManifestGraph<'a> {
                 units[homes[at]].releases.push(at);
             } else {
                 let held = last_holder.map(|holder| match units[homes[holder]].fate {
-                    Fate::Stays(_) => {
-                        Fate::Stays(StayReason::BelongsTo(&self.manifests[holder].name))
+                    RetentionOutcome::Stays(_) => {
+                        RetentionOutcome::Stays(StayReason::BelongsTo(&self.manifests[holder].name))
                     }
                     goes => goes,
                 });

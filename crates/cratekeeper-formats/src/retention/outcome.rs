@@ -9,12 +9,12 @@ pub struct Unit<'a> {
     pub releases: Vec<usize>,
     /// Last day on which any of them was published, tagged, downloaded, imported or restored. Ignores `known_since`.
     pub used_on: u32,
-    pub fate: Fate<'a>,
+    pub fate: RetentionOutcome<'a>,
 }
 
 /// What happens to a unit if no one uses it, and nothing else is published.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fate<'a> {
+pub enum RetentionOutcome<'a> {
     /// `day` is the first on which it can be marked, and may be in the past. `rule` is the name of the rule that waits longest.
     Goes {
         day: u32,
@@ -47,12 +47,12 @@ pub enum StayReason<'a> {
     InvalidVersion,
 }
 
-impl<'a> Fate<'a> {
+impl<'a> RetentionOutcome<'a> {
     /// Returns the first day on which the unit can go.
     pub fn day(self) -> Option<u32> {
         match self {
-            Fate::Goes { day, .. } => Some(day),
-            Fate::Stays(_) => None,
+            RetentionOutcome::Goes { day, .. } => Some(day),
+            RetentionOutcome::Stays(_) => None,
         }
     }
 
@@ -62,7 +62,7 @@ impl<'a> Fate<'a> {
     }
 
     /// Returns the other fate if that lets a unit stay longer.
-    pub(super) fn or_later(self, other: Fate<'a>) -> Fate<'a> {
+    pub(super) fn or_later(self, other: RetentionOutcome<'a>) -> RetentionOutcome<'a> {
         if other.lateness() > self.lateness() {
             return other;
         }

@@ -6,7 +6,7 @@ use cratekeeper_domain::{Format, PackageId, RetentionRule};
 
 use super::candidates::{Candidate, apply};
 use super::manifests::ManifestGraph;
-use super::outcome::{Fate, StayReason, Unit};
+use super::outcome::{RetentionOutcome, StayReason, Unit};
 use super::release::ReleaseFacts;
 use super::versions;
 use crate::wildcard::fits;
@@ -22,12 +22,15 @@ pub fn plan<'a>(
     known_since: u32,
     pauses: &[Range<u32>],
 ) -> Vec<Unit<'a>> {
-    let decide = |candidates: &[Candidate<'a>]| -> Vec<Fate<'a>> {
+    let decide = |candidates: &[Candidate<'a>]| -> Vec<RetentionOutcome<'a>> {
         let mut fates = vec![None; candidates.len()];
         for rule in rules.iter().filter(|rule| rule.covers(id)) {
             apply(rule, candidates, known_since, pauses, &mut fates);
         }
-        fates.into_iter().map(|fate| fate.unwrap_or(Fate::Stays(StayReason::NoRule))).collect()
+        fates
+            .into_iter()
+            .map(|fate| fate.unwrap_or(RetentionOutcome::Stays(StayReason::NoRule)))
+            .collect()
     };
 
     if id.format() == Format::Image {

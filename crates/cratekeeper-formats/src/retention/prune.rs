@@ -32,7 +32,7 @@ pub struct PruneRule<'a> {
 
 /// What happens to a release.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Verdict {
+pub struct PruneDecision {
     /// Position in the list of releases.
     pub release: usize,
     /// Positions of itself and of all whose downloads count for it: its parts, or its other spellings and platforms.
@@ -43,7 +43,7 @@ pub struct Verdict {
 
 impl PruneRule<'_> {
     /// Versions must begin with the one that got a file last. The verdicts have the order of the releases.
-    pub fn plan(&self, id: &PackageId, releases: &[ReleaseFacts]) -> Vec<Verdict> {
+    pub fn plan(&self, id: &PackageId, releases: &[ReleaseFacts]) -> Vec<PruneDecision> {
         match id.format() {
             Format::Image => self.manifests(releases),
             _ => self.versions(id, releases),
@@ -51,7 +51,7 @@ impl PruneRule<'_> {
     }
 
     /// Decides about every manifest of an image, except for parts and signatures, which go with the manifest to which they belong.
-    fn manifests(&self, manifests: &[ReleaseFacts]) -> Vec<Verdict> {
+    fn manifests(&self, manifests: &[ReleaseFacts]) -> Vec<PruneDecision> {
         let graph = ManifestGraph::new(manifests);
         let newest = self.newest_tags(manifests);
         let mut verdicts = Vec::new();
@@ -75,13 +75,13 @@ impl PruneRule<'_> {
                 .or_else(|| is_part.then(|| "is part of another image".to_owned()))
                 .or_else(|| self.stays_for_its_tags(manifest, &newest))
                 .or_else(|| self.stays_for_its_use(&uses, "pulls"));
-            verdicts.push(Verdict { release: at, together, stays });
+            verdicts.push(PruneDecision { release: at, together, stays });
         }
         verdicts
     }
 
     /// Decides about every version of a file package.
-    fn versions(&self, id: &PackageId, versions: &[ReleaseFacts]) -> Vec<Verdict> {
+    fn versions(&self, id: &PackageId, versions: &[ReleaseFacts]) -> Vec<PruneDecision> {
         let groups = VersionGroup::all(id, versions);
         let usable = groups.iter().filter(|group| group.is_usable(versions));
         let (prereleases, finals): (Vec<_>, Vec<_>) = usable.partition(|it| it.is_prerelease);
@@ -106,7 +106,7 @@ impl PruneRule<'_> {
                 .or_else(|| Some(format!("`{}` names it", group.tag(versions)?)))
                 .or_else(|| is_newest(newness(group)).then(|| "is one of the newest".to_owned()))
                 .or_else(|| self.stays_for_its_use(&uses, "downloads"));
-            verdicts.extend(group.members.iter().map(|at| Verdict {
+            verdicts.extend(group.members.iter().map(|at| PruneDecision {
                 release: *at,
                 together: group.members.clone(),
                 stays: stays.clone(),

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use cratekeeper_domain::{PackageId, RetentionRule, VersionSelection, start_of_day};
 
 use super::{
-    Fate, ManifestGraph, ReleaseFacts, ReleaseTag, Unit, first_day_unused, plan, rules_file,
+    ManifestGraph, ReleaseFacts, ReleaseTag, RetentionOutcome, Unit, first_day_unused, plan,
+    rules_file,
 };
 
 /// A rule for everything, with these further keys.
@@ -46,8 +47,10 @@ fn described(
     let line = |unit: Unit| {
         let names: Vec<&str> = unit.releases.iter().map(|at| &*releases[*at].name).collect();
         match unit.fate {
-            Fate::Goes { day, rule } => format!("{}: day {day} by {rule}\n", names.join(" ")),
-            Fate::Stays(reason) => format!("{}: {reason}\n", names.join(" ")),
+            RetentionOutcome::Goes { day, rule } => {
+                format!("{}: day {day} by {rule}\n", names.join(" "))
+            }
+            RetentionOutcome::Stays(reason) => format!("{}: {reason}\n", names.join(" ")),
         }
     };
     let units = plan(&PackageId::parse(id).unwrap(), releases, rules, known_since, &[]);

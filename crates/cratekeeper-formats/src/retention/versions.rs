@@ -7,7 +7,7 @@ use cratekeeper_domain::format::without_platform;
 use cratekeeper_domain::{Format, PackageId};
 
 use super::candidates::{Candidate, Kind, Pulls};
-use super::outcome::{Fate, StayReason, Unit};
+use super::outcome::{RetentionOutcome, StayReason, Unit};
 use super::release::ReleaseFacts;
 
 /// The spellings and platforms of a version.
@@ -100,7 +100,7 @@ impl VersionGroup {
 pub(super) fn units<'a>(
     id: &PackageId,
     releases: &'a [ReleaseFacts],
-    decide: impl FnOnce(&[Candidate<'a>]) -> Vec<Fate<'a>>,
+    decide: impl FnOnce(&[Candidate<'a>]) -> Vec<RetentionOutcome<'a>>,
 ) -> Vec<Unit<'a>> {
     let groups = VersionGroup::all(id, releases);
     let highest = highest(id.format(), &groups, releases);

@@ -5,7 +5,7 @@ use std::fmt;
 use cratekeeper_domain::{Distribution, Ecosystem, Format, PackageId};
 use serde::{Deserialize, Serialize};
 
-use super::Doubt;
+use super::UncheckedReason;
 
 /// Maximum length of a name, a version or a license.
 pub(super) const TEXT_BYTES_MAX: usize = 300;
@@ -36,7 +36,7 @@ pub struct Component {
     pub is_public: bool,
     /// What only its input shows. [`Component::unchecked`] adds what follows from the other fields.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub doubt: Option<Doubt>,
+    pub doubt: Option<UncheckedReason>,
     /// The package of a distribution or a vendor that has installed it, such as `gosu`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub part_of: Option<String>,
@@ -80,18 +80,20 @@ impl Component {
         Component::new(kind_of(format), name, version)
     }
 
-    pub fn without_url(name: &str, version: &str, doubt: Doubt) -> Component {
+    pub fn without_url(name: &str, version: &str, doubt: UncheckedReason) -> Component {
         Component { doubt: Some(doubt), ..Component::new("", &name.replace(' ', "_"), version) }
     }
 
     /// Returns an entry for what a file lacks. Every name of a file gives a valid one.
-    pub fn of_file(name: &str, doubt: Doubt) -> Component {
+    pub fn of_file(name: &str, doubt: UncheckedReason) -> Component {
         let plain = name.replace(|c: char| !c.is_ascii_alphanumeric() && !".-".contains(c), "_");
         Component::without_url(&plain, "", doubt)
     }
 
     pub fn is_file(&self) -> bool {
-        use Doubt::{EmptyFile, NoIndirectDependencies, NoStandardLibrary, OldList, UncheckedFile};
+        use UncheckedReason::{
+            EmptyFile, NoIndirectDependencies, NoStandardLibrary, OldList, UncheckedFile,
+        };
         let of_files =
             [NoIndirectDependencies, NoStandardLibrary, EmptyFile, UncheckedFile, OldList];
         self.doubt.is_some_and(|it| of_files.contains(&it))

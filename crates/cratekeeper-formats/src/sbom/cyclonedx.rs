@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
-use super::{Component, Doubt, Sbom};
+use super::{Component, Sbom, UncheckedReason};
 
 /// Property of a crate that is from crates.io.
 pub(super) const SOURCE_PROPERTY: &str = "cratekeeper:source";
@@ -69,7 +69,7 @@ fn entry(component: &Component, licenses: &BTreeSet<String>) -> Value {
 
     let properties = [
         (SOURCE_PROPERTY, component.is_public.then(|| "crates.io".to_owned())),
-        (DOUBT_PROPERTY, component.doubt.map(Doubt::word)),
+        (DOUBT_PROPERTY, component.doubt.map(UncheckedReason::word)),
         (PART_OF_PROPERTY, component.part_of.clone()),
         (MAINTAINED_PROPERTY, component.is_maintained.then(|| "true".to_owned())),
     ];

@@ -18,7 +18,7 @@ const PROGRAM_KINDS: [&str; 5] = ["generic", "github", "githubactions", "docker"
 /// Why a lack of findings proves nothing about an entry. The names belong to the stored form and to the API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Doubt {
+pub enum UncheckedReason {
     NoUrl,
     NoEcosystem,
     NoVersion,
@@ -35,7 +35,7 @@ pub enum Doubt {
     OldList,
 }
 
-impl Doubt {
+impl UncheckedReason {
     pub fn word(self) -> String {
         serde_json::json!(self).as_str().unwrap_or_default().to_owned()
     }
@@ -54,14 +54,14 @@ impl Component {
     }
 
     /// Returns why it does not count as checked. Advisories that match it are findings anyway.
-    pub fn unchecked(&self) -> Option<Doubt> {
+    pub fn unchecked(&self) -> Option<UncheckedReason> {
         let has_advisories = self.format().is_some() || self.distribution().is_some();
         match self.doubt {
             _ if self.is_maintained => None,
             Some(doubt) => Some(doubt),
-            None if self.lacks_group() => Some(Doubt::NoUrl),
-            None if !has_advisories => Some(Doubt::NoEcosystem),
-            None => self.comparable_in().is_none().then_some(Doubt::NoVersion),
+            None if self.lacks_group() => Some(UncheckedReason::NoUrl),
+            None if !has_advisories => Some(UncheckedReason::NoEcosystem),
+            None => self.comparable_in().is_none().then_some(UncheckedReason::NoVersion),
         }
     }
 
@@ -70,7 +70,7 @@ impl Component {
     }
 
     pub fn is_guess(&self) -> bool {
-        self.doubt == Some(Doubt::GuessedName) && !self.is_maintained
+        self.doubt == Some(UncheckedReason::GuessedName) && !self.is_maintained
     }
 
     /// Returns what is known of a guess: its type, its name without a group, and its version.
@@ -133,7 +133,7 @@ impl Sbom {
             !self.systems.is_empty() || self.components().any(|it| it.name.ends_with(":jrt-fs"));
         let has_npm = self.components().any(|it| it.kind == "npm");
         if !is_image && self.nameless > if has_npm { 0 } else { SINGLE_ENTRIES_MAX } {
-            self.add(Component::of_file("0.5.0", Doubt::OldList), []);
+            self.add(Component::of_file("0.5.0", UncheckedReason::OldList), []);
         }
 
         let lacks_sources = self.components().all(|it| it.source_name.is_none())
@@ -147,7 +147,7 @@ impl Sbom {
     pub(super) fn mark_guesses(&mut self, is_guess: impl Fn(&Component) -> bool) {
         let guesses = Vec::from_iter(self.components.extract_if(.., |it, _| is_guess(it)));
         for (guess, licenses) in guesses {
-            self.add(Component { doubt: Some(Doubt::GuessedName), ..guess }, licenses);
+            self.add(Component { doubt: Some(UncheckedReason::GuessedName), ..guess }, licenses);
         }
     }
 }

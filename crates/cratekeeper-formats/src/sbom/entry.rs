@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use packageurl::PackageUrl;
 use percent_encoding::percent_decode_str;
 
-use super::Doubt;
+use super::UncheckedReason;
 use super::component::{Component, OperatingSystem, TEXT_BYTES_MAX, plain_version};
 use super::cyclonedx::{DOUBT_PROPERTY, MAINTAINED_PROPERTY, PART_OF_PROPERTY, SOURCE_PROPERTY};
 
@@ -49,7 +49,7 @@ pub(super) struct Entry {
     /// Epoch, version and revision.
     source_version: [String; 3],
     is_public: bool,
-    pub(super) doubt: Option<Doubt>,
+    pub(super) doubt: Option<UncheckedReason>,
     part_of: Option<String>,
     is_maintained: bool,
 }
@@ -128,8 +128,9 @@ impl Entry {
             Ok(url) => Some(self.of_registry(&url)),
             Err(_) => self.of_unknown_system(),
         };
-        let component = (identified.filter(Component::is_valid))
-            .unwrap_or_else(|| Component::without_url(&self.name, &self.version, Doubt::NoUrl));
+        let component = (identified.filter(Component::is_valid)).unwrap_or_else(|| {
+            Component::without_url(&self.name, &self.version, UncheckedReason::NoUrl)
+        });
         Component {
             doubt: self.doubt.or(component.doubt),
             part_of: self.part_of.clone(),
@@ -149,7 +150,7 @@ impl Entry {
         let doubt = match (url.ty(), url.name()) {
             // It is a part of every Java runtime, so no build can name it.
             ("maven", "jrt-fs") => return Component::new("generic", url.name(), version),
-            ("maven", _) if self.is_jar && !self.has_pom => Some(Doubt::GuessedName),
+            ("maven", _) if self.is_jar && !self.has_pom => Some(UncheckedReason::GuessedName),
             _ => None,
         };
         Component {

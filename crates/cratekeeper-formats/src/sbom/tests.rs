@@ -191,7 +191,7 @@ fn lists_of_release_0_5_get_their_guesses_back() {
 
 #[test]
 fn many_nameless_entries_of_an_old_client_are_a_doubt() {
-    for (count, expected) in [("3", None), ("4", Some(Doubt::OldList))] {
+    for (count, expected) in [("3", None), ("4", Some(UncheckedReason::OldList))] {
         let properties = json!([{"name": cyclonedx::WITHOUT_URL_PROPERTY, "value": count}]);
         let old = json!({"bomFormat": "CycloneDX", "metadata": {"properties": properties}});
         let sent = read(old.to_string().as_bytes()).unwrap();

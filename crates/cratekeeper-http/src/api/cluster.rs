@@ -17,7 +17,7 @@ use cratekeeper_services::app::App;
 use cratekeeper_store::Store;
 use http::Method;
 use tokio::time::Instant;
-use verdict::{Verdict, examine};
+use verdict::{HealthReport, examine};
 
 use crate::error::ApiError;
 use crate::limits::MEMBERSHIP_TIME_MAX;
@@ -163,7 +163,7 @@ pub(crate) async fn snapshot(
 
 fn status_to_api(
     status: ClusterStatus,
-    verdict: Verdict,
+    verdict: HealthReport,
     store: &Store,
     backup: Option<BackupStatus>,
 ) -> api::ClusterStatus {

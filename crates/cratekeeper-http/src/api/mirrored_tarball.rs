@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use cratekeeper_api::Acknowledgment;
-use cratekeeper_domain::{Rejection, Verdict, validate_mirrored_tarball};
+use cratekeeper_domain::{PolicyVerdict, Rejection, validate_mirrored_tarball};
 use cratekeeper_mirror::{MirroredTarball, has_license};
 use cratekeeper_services::app::App;
 use cratekeeper_store::StoreError;
@@ -153,6 +153,7 @@ async fn recorded(
     let found = file.tarballs.get(&version).ok_or_else(not_recorded)?;
     let tarball =
         MirroredTarball { krate, name: file.name.clone(), version, checksum: found.checksum };
-    let is_refused = file.is_private || matches!(found.rules().verdict, Verdict::Denied { .. });
+    let is_refused =
+        file.is_private || matches!(found.rules().verdict, PolicyVerdict::Denied { .. });
     Ok((tarball, is_refused))
 }

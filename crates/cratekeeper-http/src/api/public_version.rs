@@ -1,7 +1,7 @@
 //! What `GET /api/v1/upstreams/{upstream}/crates/{name}/{version}` returns for a version of a public package.
 
 use cratekeeper_api::{MirroredFile, MirroredVersion, RefusedPart};
-use cratekeeper_domain::{Format, PublicId, Timestamp, Verdict};
+use cratekeeper_domain::{Format, PolicyVerdict, PublicId, Timestamp};
 use cratekeeper_formats::public::ListedFile;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
@@ -42,7 +42,7 @@ pub(super) async fn explain(
     let mut parts = Vec::new();
     if let Some(listed) = &versions
         && caller.is_some_and(sees_logins)
-        && !matches!(judged.verdict, Verdict::Denied { .. })
+        && !matches!(judged.verdict, PolicyVerdict::Denied { .. })
     {
         parts = releases.refused_parts(&id, listed, version).await;
     }

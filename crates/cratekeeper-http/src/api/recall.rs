@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use cratekeeper_api::{BlindSpot, Recall, RecallQuestion};
 use cratekeeper_domain::{Role, Scope};
 use cratekeeper_services::app::App;
-use cratekeeper_services::recall::{self, Asker, Limits};
+use cratekeeper_services::recall::{self, Limits, RecallScope};
 use http::header::CONTENT_TYPE;
 
 use crate::error::ApiError;
@@ -81,7 +81,7 @@ pub(crate) async fn question(
 async fn respond(
     app: &Arc<App>,
     question: &RecallQuestion,
-    asker: Asker,
+    asker: RecallScope,
     query: Option<&str>,
 ) -> Result<Response, ApiError> {
     let limit = |key| number(query, key).map(|it| it.map(|max| max as usize));
@@ -108,17 +108,17 @@ pub async fn blind_spots(app: &Arc<App>, caller: &Caller) -> Result<Vec<BlindSpo
     Ok(Box::pin(recall::blind_spots(app, asker(app, caller)?)).await?)
 }
 
-fn asker(app: &App, caller: &Caller) -> Result<Asker, ApiError> {
+fn asker(app: &App, caller: &Caller) -> Result<RecallScope, ApiError> {
     caller.authenticate()?;
     let visibility = visibility_for(app, Some(caller));
     if caller.require(Scope::Policy, None).is_ok() {
         let is_above_limits =
             caller.account.role == Role::Admin && visibility.patterns().is_empty();
-        return Ok(Asker::Policy {
+        return Ok(RecallScope::Policy {
             sees_everything: is_above_limits || !visibility.can_hide(),
             visibility,
         });
     }
     caller.may_read()?;
-    Ok(Asker::Owner { visibility, account: Arc::clone(&caller.account) })
+    Ok(RecallScope::Owner { visibility, account: Arc::clone(&caller.account) })
 }

@@ -11,8 +11,8 @@ use cratekeeper_api::{
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::FirstUse;
 use cratekeeper_domain::{
-    Checksum, CratePolicy, Format, PRIVATE_NAMES, Scope, Timestamp, UpstreamCommand,
-    UpstreamCrateId, UpstreamName, UpstreamVersion, Verdict, Version,
+    Checksum, CratePolicy, Format, PRIVATE_NAMES, PolicyVerdict, Scope, Timestamp, UpstreamCommand,
+    UpstreamCrateId, UpstreamName, UpstreamVersion, Version,
 };
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::{Mirror, MirrorFailure, Space, is_private};
@@ -211,11 +211,13 @@ fn first_use_to_api(first: &FirstUse, sees_logins: bool) -> api::FirstUse {
 }
 
 /// Returns the name of a verdict, its rule and its end.
-pub(super) fn verdict_to_api(verdict: Verdict) -> (String, Option<String>, Option<Timestamp>) {
+pub(super) fn verdict_to_api(
+    verdict: PolicyVerdict,
+) -> (String, Option<String>, Option<Timestamp>) {
     let (name, rule, until_ms) = match verdict {
-        Verdict::Free => ("free", None, None),
-        Verdict::Hidden { rule, until_ms } => ("hidden", Some(rule), until_ms),
-        Verdict::Denied { rule, until_ms } => ("denied", Some(rule), until_ms),
+        PolicyVerdict::Free => ("free", None, None),
+        PolicyVerdict::Hidden { rule, until_ms } => ("hidden", Some(rule), until_ms),
+        PolicyVerdict::Denied { rule, until_ms } => ("denied", Some(rule), until_ms),
     };
     (name.to_owned(), rule, until_ms.map(Timestamp))
 }

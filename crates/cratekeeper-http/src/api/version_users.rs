@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use cratekeeper_api::{RecordGap, VersionUser, VersionUsers};
 use cratekeeper_domain::{Day, Timestamp};
-use cratekeeper_downloads::{Coverage, Downloader, Evidence, Lack, Usage};
+use cratekeeper_downloads::{Coverage, DownloadLogGap, Downloader, Evidence, Usage};
 use cratekeeper_services::app::App;
 
 use super::public_version::spelling;
@@ -80,11 +80,11 @@ fn gaps_to_api(coverage: &Coverage) -> Vec<RecordGap> {
         .filter(|(day, _)| coverage.since.is_some_and(|since| since.date() <= *day))
         .map(|(day, lack)| {
             let (lacks, node) = match *lack {
-                Lack::Record => ("record", None),
-                Lack::Downloads => ("downloads", None),
-                Lack::Audits => ("audits", None),
-                Lack::Node(node) => ("node", Some(node)),
-                Lack::PartOfNode(node) => ("part_of_node", Some(node)),
+                DownloadLogGap::Record => ("record", None),
+                DownloadLogGap::Downloads => ("downloads", None),
+                DownloadLogGap::Audits => ("audits", None),
+                DownloadLogGap::Node(node) => ("node", Some(node)),
+                DownloadLogGap::PartOfNode(node) => ("part_of_node", Some(node)),
             };
             RecordGap { day: Day::from(*day), lacks: lacks.to_owned(), node }
         })

@@ -7,7 +7,9 @@ use axum::body::Body;
 use axum::extract::{Extension, Path, State};
 use axum::response::Response;
 use cratekeeper_base::with_causes;
-use cratekeeper_mirror::{FailureKind, Follower, Mirror, MirrorFailure, MirroredTarball, Origin};
+use cratekeeper_mirror::{
+    FailureKind, GrowingFileReader, Mirror, MirrorFailure, MirroredTarball, Origin,
+};
 use cratekeeper_services::app::App;
 use cratekeeper_store::{ChunkStream, Download};
 use futures::StreamExt;
@@ -142,7 +144,7 @@ async fn find(
     }
 }
 
-fn fetch(mirror: &Mirror, tarball: MirroredTarball) -> Result<Follower, ApiError> {
+fn fetch(mirror: &Mirror, tarball: MirroredTarball) -> Result<GrowingFileReader, ApiError> {
     if mirror.is_offline() {
         let what = tarball.to_string();
         return Err(MirrorFailure::offline(FailureKind::Denied, &what, &mirror.name).into());

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cratekeeper_cluster::UpstreamFile;
-use cratekeeper_domain::{Feature, Format, Timestamp, UpstreamCrateId, Verdict, Version};
+use cratekeeper_domain::{Feature, Format, PolicyVerdict, Timestamp, UpstreamCrateId, Version};
 use cratekeeper_mirror::{
     FRESH_FOR, FailureKind, Mirror, MirrorFailure, MirroredTarball, Origin, UPDATE_FRESH_FOR,
     is_private,
@@ -187,7 +187,7 @@ pub async fn tarball(
             MirrorFailure::missing(&wanted, krate.upstream())
         }
     })?;
-    if let Verdict::Denied { rule, until_ms } = &found.rules().verdict {
+    if let PolicyVerdict::Denied { rule, until_ms } = &found.rules().verdict {
         mirror.measures.refusals.deny.increment(1);
         let verdict = (rule.as_str(), until_ms.map(|ms| Timestamp(ms).to_string()));
         let (policy, url) = (app.cluster.policy()?, &app.settings.public_url);

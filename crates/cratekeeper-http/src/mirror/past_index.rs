@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use cratekeeper_api::MirrorConfig;
-use cratekeeper_domain::{Verdict, Version};
+use cratekeeper_domain::{PolicyVerdict, Version};
 use cratekeeper_services::app::App;
 use http::HeaderMap;
 
@@ -85,7 +85,10 @@ pub(crate) async fn file(
     };
     let file = read_blocking(&app, move |app| {
         let is_free = |version: &Version| {
-            current.tarballs.get(version).is_some_and(|it| it.rules().verdict == Verdict::Free)
+            current
+                .tarballs
+                .get(version)
+                .is_some_and(|it| it.rules().verdict == PolicyVerdict::Free)
         };
         let recorded = app.cluster.upstream_crate(&krate)?;
         Ok(recorded.map_or_else(Vec::new, |it| it.file_at(time_ms, is_free)))

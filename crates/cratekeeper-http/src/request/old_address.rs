@@ -7,7 +7,9 @@ use cratekeeper_domain::{Rejection, TokenHash, TokenText};
 use cratekeeper_identity::unverified_issuer;
 use cratekeeper_services::addresses::{OldAddress, OldRequest};
 use cratekeeper_services::app::App;
-use cratekeeper_services::authentication::old_tokens::{CHECK_HEADER, REFUSED_TIME, Verdict};
+use cratekeeper_services::authentication::old_tokens::{
+    CHECK_HEADER, OldTokenStatus, REFUSED_TIME,
+};
 use futures::future::BoxFuture;
 use http::HeaderValue;
 use http::header::AUTHORIZATION;
@@ -72,33 +74,33 @@ pub(crate) fn old_token<'a>(
         let client = parts.extensions.get::<ClientAddress>();
         let verdict = tokens.check(credential, client.map(|it| it.network())).await;
         let label = match verdict {
-            Verdict::Accepted => "old",
-            Verdict::Refused | Verdict::Ended | Verdict::TooMany => "refused",
-            Verdict::Unknown => "unchecked",
+            OldTokenStatus::Accepted => "old",
+            OldTokenStatus::Refused | OldTokenStatus::Ended | OldTokenStatus::TooMany => "refused",
+            OldTokenStatus::Unknown => "unchecked",
         };
         count(address, label);
         admit(app, verdict, &tokens.last_day).map(Some)
     })
 }
 
-fn admit(app: &App, verdict: Verdict, last_day: &str) -> Result<OldToken, ApiError> {
+fn admit(app: &App, verdict: OldTokenStatus, last_day: &str) -> Result<OldToken, ApiError> {
     let advice = format!("get a new one at {}/me", app.settings.public_url);
     let pause = u32::try_from(REFUSED_TIME.as_secs()).unwrap_or(u32::MAX);
     Err(match verdict {
-        Verdict::Accepted => return Ok(OldToken::Reads),
-        Verdict::Refused => Rejection::unauthenticated(format!(
+        OldTokenStatus::Accepted => return Ok(OldToken::Reads),
+        OldTokenStatus::Refused => Rejection::unauthenticated(format!(
             "the registry has moved, and the old one does not accept this token; {advice}"
         ))
         .into(),
-        Verdict::Ended => Rejection::unauthenticated(format!(
+        OldTokenStatus::Ended => Rejection::unauthenticated(format!(
             "the registry has moved, and old tokens were only valid until {last_day}; {advice}"
         ))
         .into(),
-        Verdict::TooMany => ApiError::too_many(
+        OldTokenStatus::TooMany => ApiError::too_many(
             format!("too many wrong tokens from your address; try again in a minute, or {advice}"),
             pause,
         ),
-        Verdict::Unknown => ApiError::unavailable(format!(
+        OldTokenStatus::Unknown => ApiError::unavailable(format!(
             "cannot check this token at the old registry at the moment; try again, or {advice}"
         )),
     })

@@ -22,7 +22,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::{PublicMirror, ReadFrom};
 use crate::failure::{FailureKind, MirrorFailure};
-use crate::growing_file::{Follower, Growth, TarballBytes};
+use crate::growing_file::{GrowingFileReader, Growth, TarballBytes};
 use crate::measures::Origin;
 use crate::shared_tasks::{SharedTasks, last_report};
 
@@ -161,7 +161,7 @@ impl PublicMirror {
     ) -> Result<TarballBytes, MirrorFailure> {
         let record = match &file.content {
             Content::Fetched(it, _) => {
-                return Ok(Follower::new(it.clone()).read_part(part).await?.1);
+                return Ok(GrowingFileReader::new(it.clone()).read_part(part).await?.1);
             }
             Content::Recorded(record) => Arc::clone(record),
         };

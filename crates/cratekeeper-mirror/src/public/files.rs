@@ -27,7 +27,7 @@ use fetching::FileRequest;
 use futures::future::BoxFuture;
 use listing::ProbedDate;
 pub use plain::FixedFile;
-use stored::Lack;
+use stored::CacheMiss;
 pub use stored::ReadFrom;
 use tokio::sync::Semaphore;
 
@@ -38,7 +38,7 @@ use super::uses::{FileId, Uses};
 use crate::Osv;
 use crate::disk_space::DiskSpace;
 use crate::failure::MirrorFailure;
-use crate::growing_file::{Follower, GrowingFile, Growth, TarballBytes};
+use crate::growing_file::{GrowingFile, GrowingFileReader, Growth, TarballBytes};
 use crate::measures::Origin;
 use crate::receiving::Receiver;
 use crate::shared_tasks::SharedTasks;
@@ -162,7 +162,7 @@ impl Files {
     pub async fn record_last(&self) -> Result<(), ExecuteError> {
         self.uses.record().await?;
         for growth in self.running.all() {
-            drop(Follower::new(growth).finished().await);
+            drop(GrowingFileReader::new(growth).finished().await);
         }
         self.uses.record().await?;
         self.stored.share().await;
@@ -194,8 +194,8 @@ impl PublicMirror {
         Box::pin(async move {
             // A fetch makes its file known before it ends. In this order, no client misses both.
             let running = self.files.running.get(&(id.clone(), name.to_owned()));
-            let follower = match running {
-                Some(growth) => Follower::new(growth),
+            let reader = match running {
+                Some(growth) => GrowingFileReader::new(growth),
                 None => {
                     let known = match earlier.filter(|it| it.object.is_some()) {
                         Some(stored) => Some(Cow::Borrowed(stored)),
@@ -206,13 +206,13 @@ impl PublicMirror {
                             Ok(open) => return Ok(open),
                             Err(lack) => lack,
                         },
-                        None => Lack::NoObject,
+                        None => CacheMiss::NoObject,
                     };
                     self.fetch(id, name, known.map(Cow::into_owned), lack, None)
                 }
             };
             let waiting = self.files.storing.client_waits();
-            let open = follower.read_part(part).await?;
+            let open = reader.read_part(part).await?;
             drop(waiting);
             self.measures.tarballs.count(Origin::Upstream);
             Ok(open)
@@ -227,8 +227,8 @@ impl PublicMirror {
         name: &'a str,
     ) -> BoxFuture<'a, Result<FetchedFile, MirrorFailure>> {
         Box::pin(async move {
-            let follower = self.fetch(id, name, None, Lack::NoObject, Some(Arc::clone(osv)));
-            follower.finished().await?;
+            let reader = self.fetch(id, name, None, CacheMiss::NoObject, Some(Arc::clone(osv)));
+            reader.finished().await?;
             self.files.known(id, name)?.ok_or_else(MirrorFailure::interrupted)
         })
     }
@@ -239,9 +239,9 @@ impl PublicMirror {
         id: &PublicId,
         name: &str,
         known: Option<FetchedFile>,
-        lack: Lack,
+        lack: CacheMiss,
         examined_with: Option<Arc<Osv>>,
-    ) -> Follower {
+    ) -> GrowingFileReader {
         let wanted =
             FileRequest { id: id.clone(), name: name.to_owned(), known, lack, examined_with };
         let (mirror, file) = (Arc::clone(self), (wanted.id.clone(), wanted.name.clone()));
@@ -252,6 +252,6 @@ impl PublicMirror {
                 _ => Box::pin(mirror.fetch_and_keep(&wanted, file)).await,
             }
         });
-        Follower::new(growth)
+        GrowingFileReader::new(growth)
     }
 }

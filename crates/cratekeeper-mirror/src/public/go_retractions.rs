@@ -3,9 +3,9 @@
 use std::io::Cursor;
 use std::sync::Arc;
 
-use cratekeeper_domain::{Format, PublicId, Verdict};
+use cratekeeper_domain::{Format, PolicyVerdict, PublicId};
 use cratekeeper_formats::go::public::{RetractionNote, file_path, hash_of, preferred};
-use cratekeeper_formats::public::{Availability, Integrity, Standings};
+use cratekeeper_formats::public::{Availability, AvailabilityMap, Integrity};
 use tokio::time::timeout;
 
 use super::PublicMirror;
@@ -31,7 +31,7 @@ impl PublicMirror {
         let document = self.documents.stored(id, Reload::IfNeeded).await.ok()??;
         let now_ms = self.prober.cluster.time_ms();
         let (version, verdict) = newest(&document, &verdicts, now_ms)?;
-        if verdict == Verdict::Free {
+        if verdict == PolicyVerdict::Free {
             return None;
         }
         let (shared, package, wanted) = (Arc::clone(&document), id.clone(), version.to_owned());
@@ -52,7 +52,7 @@ impl PublicMirror {
 
 /// Takes the retracted versions out of the list of a Go module. Clients can still download them. Blocks for a while.
 pub fn omit_retracted(
-    standings: &mut Standings,
+    standings: &mut AvailabilityMap,
     id: &PublicId,
     document: &Document,
     verdicts: &PublicVerdicts,
@@ -78,7 +78,7 @@ fn newest<'a>(
     document: &'a Document,
     verdicts: &PublicVerdicts,
     now_ms: u64,
-) -> Option<(&'a str, Verdict)> {
+) -> Option<(&'a str, PolicyVerdict)> {
     let present = document.listed().filter(|it| !verdicts.recorded.removed.contains(*it));
     preferred(present).into_iter().find_map(|version| {
         let judged = verdicts.at(Some(&document.versions), now_ms).explain(version);

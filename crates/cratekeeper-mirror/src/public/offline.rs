@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use cratekeeper_domain::format::go::version::names_commit;
 use cratekeeper_domain::{Format, PublicFile, PublicPackage};
-use cratekeeper_formats::public::{Availability, Inventory, PublicVersions, Standings};
+use cratekeeper_formats::public::{Availability, AvailabilityMap, Inventory, PublicVersions};
 
 const NO_COPY: &str = "This mirror is offline and has no copy. Ask its administrator to import a bundle that contains it.";
 const NO_UPSTREAM: &str = "The upstream is down, and this mirror has no copy.";
@@ -13,7 +13,7 @@ const DESCRIPTIONS: [&str; 4] = [".pom", ".module", "-sources.jar", "-javadoc.ja
 
 /// Restricts the versions and files that are not stored. A rule that refuses one remains the reason.
 pub fn restrict(
-    standings: &mut Standings,
+    standings: &mut AvailabilityMap,
     format: Format,
     versions: &PublicVersions,
     recorded: &PublicPackage,
@@ -37,7 +37,7 @@ pub fn restrict(
 
 /// Restricts the Maven versions that builds cannot use, unless none would remain. Then "not found" would hide the outage.
 pub fn restrict_unused(
-    standings: &mut Standings,
+    standings: &mut AvailabilityMap,
     versions: &PublicVersions,
     recorded: &PublicPackage,
 ) {
@@ -103,10 +103,10 @@ mod tests {
 
     /// Each version has one file: its ending, and whether it is stored. Returns the restricted versions, which count from 0.
     fn restricted(files: &[(&str, bool)]) -> Vec<String> {
-        restricted_after(Standings::default(), files)
+        restricted_after(AvailabilityMap::default(), files)
     }
 
-    fn restricted_after(mut standings: Standings, files: &[(&str, bool)]) -> Vec<String> {
+    fn restricted_after(mut standings: AvailabilityMap, files: &[(&str, bool)]) -> Vec<String> {
         let (mut versions, mut recorded) = (PublicVersions::default(), PublicPackage::default());
         for (number, &(ending, is_stored)) in files.iter().enumerate() {
             let file = FetchedFile {
@@ -139,7 +139,7 @@ mod tests {
 
     #[test]
     fn stored_poms_remain_if_rules_refuse_all_stored_jars() {
-        let mut standings = Standings::default();
+        let mut standings = AvailabilityMap::default();
         let denied = Availability::Restricted("denied".to_owned());
         standings.versions.insert("0".to_owned(), denied);
         let files = [(".jar", true), (".pom", true), (".pom", false)];

@@ -14,10 +14,10 @@ use std::sync::Arc;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::RELEASE_SPREAD_MS;
 use cratekeeper_domain::{
-    FetchedFile, Format, MirroredFacts, Policy, PublicAdvisory, PublicFile, PublicId,
-    PublicPackage, PublicPolicy, Verdict, names_version,
+    FetchedFile, Format, MirroredFacts, Policy, PolicyVerdict, PublicAdvisory, PublicFile,
+    PublicId, PublicPackage, PublicPolicy, names_version,
 };
-use cratekeeper_formats::public::{Availability, PublicVersions, Standings};
+use cratekeeper_formats::public::{Availability, AvailabilityMap, PublicVersions};
 pub use judge::Judge;
 pub(super) use permits::Permits;
 pub use releases::{Relations, Releases};
@@ -44,7 +44,7 @@ pub struct PublicVerdicts {
 
 /// The verdict on a version or a file, with its reasons.
 pub struct ExplainedVerdict {
-    pub verdict: Verdict,
+    pub verdict: PolicyVerdict,
     /// Whether builds have used it, so that `hide` does not refuse its download.
     pub in_use: bool,
     /// `None` if the version is free, or malware.
@@ -63,9 +63,9 @@ impl ExplainedVerdict {
     /// Returns whether no one can download it.
     pub fn is_refused(&self) -> bool {
         match self.verdict {
-            Verdict::Free => false,
-            Verdict::Hidden { .. } => !self.in_use,
-            Verdict::Denied { .. } => true,
+            PolicyVerdict::Free => false,
+            PolicyVerdict::Hidden { .. } => !self.in_use,
+            PolicyVerdict::Denied { .. } => true,
         }
     }
 }
@@ -146,9 +146,13 @@ impl PublicVerdicts {
     }
 
     /// Returns how a list shows the versions and files that are not free, and the next time at which that can change without an event.
-    pub fn standings(&self, versions: &PublicVersions, now_ms: u64) -> (Standings, Option<u64>) {
+    pub fn standings(
+        &self,
+        versions: &PublicVersions,
+        now_ms: u64,
+    ) -> (AvailabilityMap, Option<u64>) {
         let judge = self.at(Some(versions), now_ms);
-        let mut standings = Standings::default();
+        let mut standings = AvailabilityMap::default();
         let (mut changes_ms, mut restricted) = (Vec::new(), 0);
         for listed in versions.versions.iter().rev() {
             let subject = judge.version(&listed.version, Some(listed));
@@ -158,7 +162,7 @@ impl PublicVerdicts {
                 restricted += 1;
                 if self.id.format() == Format::Pypi {
                     let soon_ms = now_ms + RELEASE_SPREAD_MS;
-                    if judge.policy.verdict(&subject.facts, soon_ms) == Verdict::Free {
+                    if judge.policy.verdict(&subject.facts, soon_ms) == PolicyVerdict::Free {
                         standings.almost_free.insert(listed.version.clone());
                     }
                     let later_ms = judge.policy.next_list_change(&subject.facts, soon_ms);
@@ -203,7 +207,7 @@ impl PublicVerdicts {
     }
 
     /// Returns only the verdict on each version of the document, in its order.
-    pub fn on_all(&self, versions: &PublicVersions, now_ms: u64) -> Vec<Verdict> {
+    pub fn on_all(&self, versions: &PublicVersions, now_ms: u64) -> Vec<PolicyVerdict> {
         let judge = self.at(Some(versions), now_ms);
         let subjects = versions.versions.iter().map(|it| judge.version(&it.version, Some(it)));
         subjects.map(|it| judge.policy.verdict(&it.facts, now_ms)).collect()
@@ -214,7 +218,7 @@ impl PublicVerdicts {
         let (judge, mut rules) = (self.at(versions, now_ms), BTreeMap::new());
         for file in self.recorded.files.values() {
             let facts = judge.file_named(&file.version, &file.name).facts;
-            if let Verdict::Denied { rule, .. } = judge.policy.verdict(&facts, now_ms) {
+            if let PolicyVerdict::Denied { rule, .. } = judge.policy.verdict(&facts, now_ms) {
                 rules.entry(file.version.as_str()).or_insert(rule);
             }
         }

@@ -191,7 +191,7 @@ mod tests {
 
     use super::*;
     use crate::samples::facts;
-    use crate::{OverviewPage, Specifics};
+    use crate::{FormatDetails, OverviewPage};
 
     fn anvils(version: &str) -> VersionFacts {
         let feature = |name: &str, enables: &[&str]| {
@@ -229,7 +229,7 @@ mod tests {
             programs: vec!["forge".to_owned()],
             lacks_docs: true,
         };
-        OverviewPage::example(head, Specifics::Crate(Box::new(about))).render(&Frame::EXAMPLE)
+        OverviewPage::example(head, FormatDetails::Crate(Box::new(about))).render(&Frame::EXAMPLE)
     }
 
     #[test]

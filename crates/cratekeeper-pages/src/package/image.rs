@@ -121,7 +121,7 @@ impl ImageAbout {
 mod tests {
     use super::super::tags::tests::row;
     use super::*;
-    use crate::{OverviewPage, Specifics};
+    use crate::{FormatDetails, OverviewPage};
 
     fn render(may_remove: bool, may_restore: bool) -> String {
         let platform = |number| (format!("linux/{number}"), ContentDigest::Sha256([1; 32]));
@@ -134,7 +134,7 @@ mod tests {
             may_restore,
         };
         let head = PackageHead::example("image:platform/api");
-        OverviewPage::example(head, Specifics::Image(Box::new(about))).render(&Frame::EXAMPLE)
+        OverviewPage::example(head, FormatDetails::Image(Box::new(about))).render(&Frame::EXAMPLE)
     }
 
     #[test]

@@ -31,12 +31,12 @@ pub struct OverviewPage {
     pub license: Option<String>,
     /// Addresses of websites, each with a name such as `Repository`.
     pub links: Vec<(&'static str, String)>,
-    pub specifics: Specifics,
+    pub details: FormatDetails,
 }
 
 /// What only some formats know about a version.
 #[derive(Debug)]
-pub enum Specifics {
+pub enum FormatDetails {
     Crate(Box<CrateAbout>),
     Image(Box<ImageAbout>),
     File(FileAbout),
@@ -79,11 +79,11 @@ impl OverviewPage {
         let head = &self.head;
         // Most clients can install neither yanked nor removed versions.
         let usable = head.shown.as_ref().filter(|it| it.mark == Mark::Usable);
-        match (usable, &self.specifics) {
+        match (usable, &self.details) {
             (None, _) => Markup::default(),
-            (Some(_), Specifics::Crate(krate)) => krate.install(frame, &self.setup, head),
-            (Some(_), Specifics::Image(image)) => image.install(frame, &self.setup, head),
-            (Some(shown), Specifics::File(file)) => {
+            (Some(_), FormatDetails::Crate(krate)) => krate.install(frame, &self.setup, head),
+            (Some(_), FormatDetails::Image(image)) => image.install(frame, &self.setup, head),
+            (Some(shown), FormatDetails::File(file)) => {
                 let install = Install::Package {
                     id: &head.id,
                     version: &shown.version,
@@ -97,7 +97,7 @@ impl OverviewPage {
     /// Returns the wide column.
     fn story(&self, frame: &Frame<'_>) -> Markup {
         let head = &self.head;
-        if let Specifics::Image(image) = &self.specifics {
+        if let FormatDetails::Image(image) = &self.details {
             return image.story(frame, head);
         }
         let Some(version) = head.version() else {
@@ -115,15 +115,15 @@ impl OverviewPage {
             @if let Some(readme) = &self.readme {
                 article.card.readme {
                     (readme.shown())
-                    @if let (Readme::Missing, Specifics::Crate(_), true) = (readme, &self.specifics, head.manages) {
+                    @if let (Readme::Missing, FormatDetails::Crate(_), true) = (readme, &self.details, head.manages) {
                         p.muted { "cargo publishes the file " code { "README.md" } " next to " code { "Cargo.toml" } ". It appears here with the next version." }
                     }
                 }
             }
             @if matches!(self.readme, None | Some(Readme::Missing)) {
-                @if let Specifics::File(file) = &self.specifics { (self.files(version, &file.files)) }
+                @if let FormatDetails::File(file) = &self.details { (self.files(version, &file.files)) }
                 (self.newest_versions(frame.now_ms))
-                @if let Specifics::File(file) = &self.specifics { (self.needs(&file.needs)) }
+                @if let FormatDetails::File(file) = &self.details { (self.needs(&file.needs)) }
             }
         }
     }
@@ -184,10 +184,10 @@ impl OverviewPage {
     fn essentials(&self) -> Markup {
         essentials(&html! {
             (fact("License", self.license.as_deref()))
-            @match &self.specifics {
-                Specifics::Crate(krate) => { (krate.essentials(&self.head)) }
-                Specifics::Image(_) => {}
-                Specifics::File(file) => { (fact("Needs", file.language.as_deref())) }
+            @match &self.details {
+                FormatDetails::Crate(krate) => { (krate.essentials(&self.head)) }
+                FormatDetails::Image(_) => {}
+                FormatDetails::File(file) => { (fact("Needs", file.language.as_deref())) }
             }
             @for (name, address) in self.links.iter().filter(|(name, _)| *name == "Repository") { (link_fact(name, address)) }
         })
@@ -201,10 +201,10 @@ impl OverviewPage {
         html! {
             (self.downloads.render())
             @for (name, address) in links { (link_fact(name, address)) }
-            @match &self.specifics {
-                Specifics::Crate(krate) => { (krate.facts(frame, &self.head)) }
-                Specifics::Image(image) => { (image.facts(frame.now_ms)) }
-                Specifics::File(file) => { (fact("Size", file.bytes.map(format_size).as_deref())) }
+            @match &self.details {
+                FormatDetails::Crate(krate) => { (krate.facts(frame, &self.head)) }
+                FormatDetails::Image(image) => { (image.facts(frame.now_ms)) }
+                FormatDetails::File(file) => { (fact("Size", file.bytes.map(format_size).as_deref())) }
             }
             (fact("Size of all versions", self.total_bytes.map(format_size).as_deref()))
         }
@@ -213,8 +213,8 @@ impl OverviewPage {
     /// Returns what owners and administrators can do.
     fn manage(&self, frame: &Frame<'_>) -> Markup {
         let head = &self.head;
-        let removal = match (&self.specifics, head.version()) {
-            (Specifics::Image(image), _) => image.removal(head),
+        let removal = match (&self.details, head.version()) {
+            (FormatDetails::Image(image), _) => image.removal(head),
             (_, Some(version)) if frame.administers() && head.is_available() => {
                 let address = head.address(PackageTab::Overview, Some(version));
                 removal_form(
@@ -272,7 +272,7 @@ mod tests {
     use crate::samples::login;
 
     impl OverviewPage {
-        pub(crate) fn example(head: PackageHead, specifics: Specifics) -> OverviewPage {
+        pub(crate) fn example(head: PackageHead, details: FormatDetails) -> OverviewPage {
             OverviewPage {
                 head,
                 setup: Setup::default(),
@@ -284,7 +284,7 @@ mod tests {
                 total_bytes: Some(3 << 20),
                 license: Some("MIT".to_owned()),
                 links: vec![("Repository", "https://git.example.com/ui/".to_owned())],
-                specifics,
+                details,
             }
         }
     }
@@ -296,7 +296,7 @@ mod tests {
             ..FileAbout::default()
         };
         let head = PackageHead::example(id).showing("1.2.0", mark, "");
-        OverviewPage::example(head, Specifics::File(about))
+        OverviewPage::example(head, FormatDetails::File(about))
     }
 
     #[test]

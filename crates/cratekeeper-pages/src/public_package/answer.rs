@@ -3,7 +3,9 @@
 use cratekeeper_api::mirrored::denied_target;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::words::{counted, plural};
-use cratekeeper_domain::{AdvisoryKind, Condition, Format, Login, PublicAdvisory, Rule, Verdict};
+use cratekeeper_domain::{
+    AdvisoryKind, Condition, Format, Login, PolicyVerdict, PublicAdvisory, Rule,
+};
 use maud::{Markup, html};
 
 use super::head::{MirroredHead, Part};
@@ -87,26 +89,28 @@ impl MirroredAnswer {
         let version = &row.version;
         match &row.verdict {
             _ if row.is_malware => format!("Version {version} is malware."),
-            Verdict::Hidden { .. } if keeps_working(head, row) => {
+            PolicyVerdict::Hidden { .. } if keeps_working(head, row) => {
                 format!("New builds avoid version {version}.")
             }
-            Verdict::Hidden { until_ms: Some(_), .. } => {
+            PolicyVerdict::Hidden { until_ms: Some(_), .. } => {
                 format!("Builds cannot use version {version} yet.")
             }
-            Verdict::Hidden { .. } | Verdict::Denied { .. } => {
+            PolicyVerdict::Hidden { .. } | PolicyVerdict::Denied { .. } => {
                 format!("Builds cannot use version {version}.")
             }
-            Verdict::Free if row.is_yanked => format!("Its authors have yanked version {version}."),
-            Verdict::Free if self.is_unavailable() => {
+            PolicyVerdict::Free if row.is_yanked => {
+                format!("Its authors have yanked version {version}.")
+            }
+            PolicyVerdict::Free if self.is_unavailable() => {
                 format!("Builds cannot download version {version} now.")
             }
-            Verdict::Free if self.obstacle.is_some() => {
+            PolicyVerdict::Free if self.obstacle.is_some() => {
                 format!("Builds may fail to get version {version}.")
             }
-            Verdict::Free if self.problems.is_empty() => {
+            PolicyVerdict::Free if self.problems.is_empty() => {
                 format!("Builds can use version {version}.")
             }
-            Verdict::Free => {
+            PolicyVerdict::Free => {
                 let problems = counted(self.problems.len(), "known problem");
                 format!("Builds can use version {version}, but it has {problems}.")
             }
@@ -119,9 +123,9 @@ impl MirroredAnswer {
             p {
                 @if let Some(report) = report { (link(report)) " reports it. " }
                 @match &row.verdict {
-                    Verdict::Denied { rule, .. } => { "The " (named_rule(rule)) " blocks all downloads." }
-                    Verdict::Hidden { rule, .. } if !keeps_working(head, row) => { "The rule “" (rule) "” holds it back." }
-                    Verdict::Hidden { .. } | Verdict::Free => { b { "No rule blocks it, so builds can still download it." } }
+                    PolicyVerdict::Denied { rule, .. } => { "The " (named_rule(rule)) " blocks all downloads." }
+                    PolicyVerdict::Hidden { rule, .. } if !keeps_working(head, row) => { "The rule “" (rule) "” holds it back." }
+                    PolicyVerdict::Hidden { .. } | PolicyVerdict::Free => { b { "No rule blocks it, so builds can still download it." } }
                 }
                 " " (head.malware_users(Part::Overview))
             }
@@ -133,7 +137,7 @@ impl MirroredAnswer {
     }
 
     fn reasons(&self, head: &MirroredHead, row: &MirroredRow, now_ms: u64) -> Markup {
-        let (Verdict::Hidden { rule, until_ms } | Verdict::Denied { rule, until_ms }) =
+        let (PolicyVerdict::Hidden { rule, until_ms } | PolicyVerdict::Denied { rule, until_ms }) =
             &row.verdict
         else {
             return html! { @if row.is_yanked { p { "New builds avoid it. Lock files that contain it still work." } } };
@@ -228,7 +232,7 @@ fn badge(report: &PublicAdvisory) -> Markup {
 
 /// Returns whether a version that is held back can still be downloaded. That of a public package can only if it is already in use.
 fn keeps_working(head: &MirroredHead, row: &MirroredRow) -> bool {
-    matches!(row.verdict, Verdict::Hidden { .. })
+    matches!(row.verdict, PolicyVerdict::Hidden { .. })
         && (row.in_use || matches!(head.id, MirroredId::Crate(_)))
 }
 
@@ -335,9 +339,10 @@ mod tests {
 
     #[test]
     fn malware_is_red_even_if_no_rule_blocks_it() {
-        for (verdict, words) in
-            [(denied("malware"), "blocks all downloads"), (Verdict::Free, "No rule blocks it")]
-        {
+        for (verdict, words) in [
+            (denied("malware"), "blocks all downloads"),
+            (PolicyVerdict::Free, "No rule blocks it"),
+        ] {
             let malware = MirroredRow { is_malware: true, ..row("2.0.0", verdict) };
             let text = notice(&answer(), &malware);
             assert!(text.starts_with(r#"<div class="notice answer bad">"#));

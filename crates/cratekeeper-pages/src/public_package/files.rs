@@ -1,6 +1,6 @@
 //! The files of one version of a public Python package or Maven artifact. Authors can add a wheel years later, so each file has its own age.
 
-use cratekeeper_domain::{Format, Verdict, format_size};
+use cratekeeper_domain::{Format, PolicyVerdict, format_size};
 use maud::{Markup, html};
 
 use super::head::MirroredHead;
@@ -15,7 +15,7 @@ pub struct MirroredFile {
     pub bytes: Option<u64>,
     pub published_ms: Option<u64>,
     /// `None` if it is that of its version.
-    pub verdict: Option<Verdict>,
+    pub verdict: Option<PolicyVerdict>,
     pub is_yanked: bool,
     /// True if the upstream names other content for it.
     pub is_replaced: bool,
@@ -26,12 +26,12 @@ pub struct MirroredFile {
 impl MirroredFile {
     /// Returns whether a rule refuses it for a reason of its own.
     pub fn is_refused(&self) -> bool {
-        self.verdict.as_ref().is_some_and(|it| *it != Verdict::Free)
+        self.verdict.as_ref().is_some_and(|it| *it != PolicyVerdict::Free)
     }
 
     fn status(&self, head: &MirroredHead, now_ms: u64) -> Markup {
         let of_version = head.shown.as_ref().map(|it| &it.verdict);
-        let verdict = self.verdict.as_ref().or(of_version).unwrap_or(&Verdict::Free);
+        let verdict = self.verdict.as_ref().or(of_version).unwrap_or(&PolicyVerdict::Free);
         let is_malware = head.shown.as_ref().is_some_and(|it| it.is_malware);
         html! {
             (badge(verdict, is_malware, self.is_yanked))

@@ -164,7 +164,7 @@ fn link(name: &str, address: Option<String>) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_domain::Verdict;
+    use cratekeeper_domain::PolicyVerdict;
 
     use super::super::samples::{answer, head, held_back, row};
     use super::*;
@@ -176,7 +176,7 @@ mod tests {
             answer: answer(),
             unknown: None,
             default: Some("1.5.0".to_owned()),
-            rows: vec![row("1.0.0", Verdict::Free)],
+            rows: vec![row("1.0.0", PolicyVerdict::Free)],
             malware_users: None,
             is_on_crates_io: true,
             original_index: None,

@@ -1,6 +1,6 @@
 //! Data for the tests of these pages.
 
-use cratekeeper_domain::{UpstreamCrateId, Verdict};
+use cratekeeper_domain::{PolicyVerdict, UpstreamCrateId};
 
 use super::{MirroredAnswer, MirroredHead, MirroredId, MirroredRow};
 use crate::Frame;
@@ -10,7 +10,7 @@ pub(super) fn head() -> MirroredHead {
     MirroredHead::new(MirroredId::Crate(krate), "Serde".to_owned(), 12)
 }
 
-pub(super) fn row(version: &str, verdict: Verdict) -> MirroredRow {
+pub(super) fn row(version: &str, verdict: PolicyVerdict) -> MirroredRow {
     MirroredRow {
         version: version.to_owned(),
         published_ms: None,
@@ -29,12 +29,12 @@ pub(super) fn answer() -> MirroredAnswer {
     MirroredAnswer { instead: Some("1.0.0".to_owned()), ..MirroredAnswer::default() }
 }
 
-pub(super) fn denied(rule: &str) -> Verdict {
-    Verdict::Denied { rule: rule.to_owned(), until_ms: None }
+pub(super) fn denied(rule: &str) -> PolicyVerdict {
+    PolicyVerdict::Denied { rule: rule.to_owned(), until_ms: None }
 }
 
-pub(super) fn held_back() -> Verdict {
-    Verdict::Hidden {
+pub(super) fn held_back() -> PolicyVerdict {
+    PolicyVerdict::Hidden {
         rule: "a day old".to_owned(),
         until_ms: Some(Frame::EXAMPLE.now_ms + 7_200_000),
     }

@@ -1,6 +1,6 @@
 //! The versions of a mirrored package, each with whether builds can use it.
 
-use cratekeeper_domain::Verdict;
+use cratekeeper_domain::PolicyVerdict;
 use cratekeeper_domain::words::counted;
 use maud::{Markup, html};
 
@@ -23,7 +23,7 @@ pub struct MirroredRow {
     pub published_ms: Option<u64>,
     /// Empty if the version names none. `None` if it is not known yet.
     pub license: Option<String>,
-    pub verdict: Verdict,
+    pub verdict: PolicyVerdict,
     /// True if an advisory calls it malware, whatever the rules say.
     pub is_malware: bool,
     /// True if an advisory reports a vulnerability in it.
@@ -40,18 +40,18 @@ pub struct MirroredRow {
 impl MirroredRow {
     /// Returns whether pages may recommend this version.
     pub fn is_usable(&self) -> bool {
-        self.verdict == Verdict::Free && !self.is_malware && !self.is_yanked
+        self.verdict == PolicyVerdict::Free && !self.is_malware && !self.is_yanked
     }
 
     pub fn is_blocked(&self) -> bool {
-        matches!(self.verdict, Verdict::Denied { .. })
+        matches!(self.verdict, PolicyVerdict::Denied { .. })
     }
 
     fn status(&self, now_ms: u64) -> Markup {
         html! {
             (badge(&self.verdict, self.is_malware, self.is_yanked))
             @if self.is_vulnerable && !self.is_malware { " " (vulnerable()) }
-            @if self.is_malware && self.verdict == Verdict::Free { " " small { "not blocked" } }
+            @if self.is_malware && self.verdict == PolicyVerdict::Free { " " small { "not blocked" } }
             (rule(&self.verdict, now_ms))
         }
     }
@@ -65,22 +65,22 @@ impl MirroredRow {
     }
 }
 
-pub(super) fn badge(verdict: &Verdict, is_malware: bool, is_yanked: bool) -> Markup {
+pub(super) fn badge(verdict: &PolicyVerdict, is_malware: bool, is_yanked: bool) -> Markup {
     html! {
         @match verdict {
             _ if is_malware => { span.badge.bad.malware { "malware" } }
-            Verdict::Denied { .. } => { span.badge.bad { "blocked" } }
-            Verdict::Hidden { .. } => { span.badge.warn { "held back" } }
-            Verdict::Free if is_yanked => { span.badge { "yanked" } }
-            Verdict::Free => { span.badge.good { "allowed" } }
+            PolicyVerdict::Denied { .. } => { span.badge.bad { "blocked" } }
+            PolicyVerdict::Hidden { .. } => { span.badge.warn { "held back" } }
+            PolicyVerdict::Free if is_yanked => { span.badge { "yanked" } }
+            PolicyVerdict::Free => { span.badge.good { "allowed" } }
         }
     }
 }
 
 /// Names the rule behind a refusal, and its end.
-pub(super) fn rule(verdict: &Verdict, now_ms: u64) -> Markup {
+pub(super) fn rule(verdict: &PolicyVerdict, now_ms: u64) -> Markup {
     html! {
-        @if let Verdict::Hidden { rule, until_ms } | Verdict::Denied { rule, until_ms } = verdict {
+        @if let PolicyVerdict::Hidden { rule, until_ms } | PolicyVerdict::Denied { rule, until_ms } = verdict {
             " " small {
                 (named_rule(rule))
                 @if let Some(time_ms) = until_ms { ", ends " (until(now_ms, *time_ms)) }
@@ -230,7 +230,7 @@ mod tests {
 
     #[test]
     fn malware_is_never_called_allowed() {
-        let malware = MirroredRow { is_malware: true, ..row("1.0.0", Verdict::Free) };
+        let malware = MirroredRow { is_malware: true, ..row("1.0.0", PolicyVerdict::Free) };
         assert!(!malware.is_usable());
         let text = render(&[malware]);
         assert!(text.contains("malware</span> <small>not blocked") && !text.contains("allowed"));

@@ -13,7 +13,7 @@ use crate::{Frame, ListedPackage, Setup, Usability};
 
 /// What a search knows about upstreams without asking them.
 #[derive(Debug, Default)]
-pub struct Elsewhere {
+pub struct UpstreamMatches {
     /// The public packages with the name that was searched, if builds use them. Each format can have one.
     pub exact: Vec<ListedPackage>,
     /// The same if only an advisory knows it. Malware has many ordinary names, so it comes after the results.
@@ -32,7 +32,7 @@ pub struct Elsewhere {
     pub malware_in: Option<UpstreamName>,
 }
 
-impl Elsewhere {
+impl UpstreamMatches {
     pub(super) fn has_packages(&self) -> bool {
         let has_malware = !self.malware.is_empty() || self.malware_in.is_some();
         !self.exact.is_empty() || has_malware || !self.used.is_empty()

@@ -10,7 +10,7 @@ struct Found {
     results: PackageList,
     closeness: Closeness,
     owners: Vec<FoundOwner>,
-    elsewhere: Elsewhere,
+    elsewhere: UpstreamMatches,
     unusable: Vec<PackageId>,
 }
 
@@ -22,7 +22,7 @@ fn found(ids: &[&str]) -> Found {
         results: PackageList::example(packages.collect()),
         closeness: Closeness::AllWords,
         owners: Vec::new(),
-        elsewhere: Elsewhere::default(),
+        elsewhere: UpstreamMatches::default(),
         unusable: Vec::new(),
     }
 }

@@ -6,7 +6,7 @@ use std::fmt;
 use cratekeeper_api::AuditGap;
 use cratekeeper_domain::{Distribution, Ecosystem, Format, ReleaseSboms, SbomOrigin};
 use cratekeeper_formats::krate::packaged_lock::{LOCK_BYTES_MAX, PackagedLock};
-use cratekeeper_formats::sbom::{Component, Doubt, OperatingSystem, Sbom, open_guesses};
+use cratekeeper_formats::sbom::{Component, OperatingSystem, Sbom, UncheckedReason, open_guesses};
 use cratekeeper_mirror::{Coverage, Osv};
 
 /// Maximum number of guesses that the list of a build can leave open, such as the JAR of the application itself.
@@ -107,15 +107,18 @@ impl Gap {
 
         let marked = |doubt| list.components().filter(move |it| it.doubt == Some(doubt));
         let file = |doubt| marked(doubt).next().map(|it| it.name.clone());
-        gaps.extend(file(Doubt::OldList).map(|_| Gap::OldList));
+        gaps.extend(file(UncheckedReason::OldList).map(|_| Gap::OldList));
         // Unlike other single entries, an archive can stand for any number of packages.
         let is_archive = |it: &Component| JAVA_ARCHIVES.iter().any(|end| it.name.ends_with(end));
-        gaps.extend(marked(Doubt::Unreadable).any(is_archive).then_some(Gap::UnreadableArchive));
+        gaps.extend(
+            marked(UncheckedReason::Unreadable).any(is_archive).then_some(Gap::UnreadableArchive),
+        );
         // One such gap is enough, because the notes of an audit name all entries.
         if gaps.is_empty() {
             let kind = list.unchecked_kinds_with(unchecked).pop().map(str::to_owned);
             gaps.extend(
-                kind.map(Gap::UncheckedKind).or(file(Doubt::UncheckedFile).map(Gap::UncheckedFile)),
+                kind.map(Gap::UncheckedKind)
+                    .or(file(UncheckedReason::UncheckedFile).map(Gap::UncheckedFile)),
             );
         }
         gaps

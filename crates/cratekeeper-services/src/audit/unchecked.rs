@@ -6,7 +6,7 @@ use cratekeeper_api::{AuditReport, AuditedPackage, UncheckedEntry};
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::Visibility;
 use cratekeeper_domain::words::{plural, some_of};
-use cratekeeper_formats::sbom::{Doubt, Sbom, open_guesses};
+use cratekeeper_formats::sbom::{Sbom, UncheckedReason, open_guesses};
 
 use super::findings::findings_of;
 use super::own::is_hidden;
@@ -27,7 +27,7 @@ pub(super) fn name_unchecked(
     let entries = list.components().filter(|it| !it.is_guess() || open.contains(it));
 
     let mut nameless = u64::from(list.nameless());
-    let mut names = BTreeMap::<Doubt, BTreeSet<String>>::new();
+    let mut names = BTreeMap::<UncheckedReason, BTreeSet<String>>::new();
     for (doubt, entry) in entries.filter_map(|it| Some((it.unchecked()?, it.clone()))) {
         if let Some(visibility) = reader
             && is_hidden(cluster, visibility, &entry)?
@@ -100,22 +100,24 @@ pub(super) fn name_foreign_crates(names: &[String], report: &mut AuditReport) ->
     !names.is_empty()
 }
 
-fn explain(doubt: Doubt) -> &'static str {
+fn explain(doubt: UncheckedReason) -> &'static str {
     match doubt {
-        Doubt::NoUrl => "Not checked, for lack of a package URL",
-        Doubt::NoEcosystem => "Not checked, for lack of a supported ecosystem",
-        Doubt::NoVersion => "Not checked, for lack of an exact version",
-        Doubt::NoRegistry => "Not checked, because the source is Git, a URL or a local archive",
-        Doubt::GuessedName => "Advisories can miss a guessed group or source package",
-        Doubt::Unreadable => "Not checked, because syft cannot read the file",
-        Doubt::NoIndirectDependencies => {
+        UncheckedReason::NoUrl => "Not checked, for lack of a package URL",
+        UncheckedReason::NoEcosystem => "Not checked, for lack of a supported ecosystem",
+        UncheckedReason::NoVersion => "Not checked, for lack of an exact version",
+        UncheckedReason::NoRegistry => {
+            "Not checked, because the source is Git, a URL or a local archive"
+        }
+        UncheckedReason::GuessedName => "Advisories can miss a guessed group or source package",
+        UncheckedReason::Unreadable => "Not checked, because syft cannot read the file",
+        UncheckedReason::NoIndirectDependencies => {
             "Indirect dependencies can be missing unless a resolver such as `uv pip compile` writes the file"
         }
-        Doubt::NoStandardLibrary => {
+        UncheckedReason::NoStandardLibrary => {
             "Only a scan of the program shows Go's standard library, which this file omits"
         }
-        Doubt::EmptyFile => "Lock files without dependencies",
-        Doubt::OldList => "Names are missing in SBOMs from this release of the CLI",
-        Doubt::UncheckedFile => "Files that are empty, or largely unchecked",
+        UncheckedReason::EmptyFile => "Lock files without dependencies",
+        UncheckedReason::OldList => "Names are missing in SBOMs from this release of the CLI",
+        UncheckedReason::UncheckedFile => "Files that are empty, or largely unchecked",
     }
 }

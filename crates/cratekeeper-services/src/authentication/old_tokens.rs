@@ -39,7 +39,7 @@ pub struct OldTokens {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum OldTokenStatus {
     Accepted,
     Refused,
     /// The last day is over.
@@ -73,9 +73,9 @@ impl OldTokens {
     }
 
     /// Checks the value of an `Authorization` header.
-    pub async fn check(&self, credential: &HeaderValue, client: Client) -> Verdict {
+    pub async fn check(&self, credential: &HeaderValue, client: Client) -> OldTokenStatus {
         if self.have_ended() {
-            return Verdict::Ended;
+            return OldTokenStatus::Ended;
         }
         let hash = self.hash(credential);
         let known = || self.memory.lock().verdict(hash, client, Instant::now());
@@ -95,7 +95,7 @@ impl OldTokens {
         let checked = answer.unwrap_or_else(|_| Err("the check took too long".to_owned()));
         checked.unwrap_or_else(|reason| {
             tracing::warn!(reason, "cannot check a token at old_tokens.check_url");
-            Verdict::Unknown
+            OldTokenStatus::Unknown
         })
     }
 

@@ -5,8 +5,8 @@ use std::sync::{Arc, Weak};
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
-    AdvisoryKind, CrateVerdicts, Event, FetchedFile, Policy, PublicEvent, PublicId, StreamId,
-    UpstreamCrateId, Verdict,
+    AdvisoryKind, CrateVerdicts, Event, FetchedFile, Policy, PolicyVerdict, PublicEvent, PublicId,
+    StreamId, UpstreamCrateId,
 };
 use cratekeeper_formats::public::{Availability, PublicVersions};
 use cratekeeper_mirror::Osv;
@@ -127,7 +127,7 @@ impl Listings {
         for version in &all.versions {
             let is_malware = about.is_malicious(&version.recorded.line.version);
             verdicts.has_malware |= is_malware;
-            verdicts.has_denied |= matches!(version.verdict, Verdict::Denied { .. });
+            verdicts.has_denied |= matches!(version.verdict, PolicyVerdict::Denied { .. });
             verdicts.has_usable |= version.is_usable() && !is_malware;
         }
 

@@ -6,7 +6,7 @@ use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::VERSIONS_PER_RECALL_MAX;
 use cratekeeper_domain::{Format, PublicAdvisory};
 
-use super::Asker;
+use super::RecallScope;
 use super::question::{Package, Question};
 use super::sentences::Warning;
 use super::targets::public::reports;
@@ -16,7 +16,7 @@ use crate::audit::gaps::Gap;
 /// Adds these versions to the question, and returns why some may be missing.
 pub(super) fn add_downloaded(
     app: &App,
-    asker: &Asker,
+    asker: &RecallScope,
     question: &mut Question,
 ) -> Result<Vec<Warning>, ReadError> {
     if question.advisories.is_empty() {

@@ -17,7 +17,7 @@ static TURNS: [Mutex<()>; 3] = [const { Mutex::const_new(()) }; 3];
 static WAITING: Semaphore = Semaphore::const_new(WAITING_MAX);
 
 #[derive(Clone)]
-pub enum Asker {
+pub enum RecallScope {
     /// Has the scope `policy` or `admin`. Reading limits still apply.
     Policy { visibility: Visibility, sees_everything: bool },
     /// Gets only the releases of packages that the account owns, and no people.
@@ -26,16 +26,16 @@ pub enum Asker {
     Audience(Arc<dyn Fn(&PackageId) -> bool + Send + Sync>),
 }
 
-impl Asker {
+impl RecallScope {
     /// Work that has begun keeps its turn even if the client disconnects, because its threads would continue anyway.
     pub(super) async fn in_turn<T: Send + 'static>(
         &self,
         work: impl Future<Output = Result<T, RecallError>> + Send + 'static,
     ) -> Result<T, RecallError> {
         let turn = match self {
-            Asker::Policy { .. } => TURNS[0].lock().await,
-            Asker::Audience(_) => TURNS[1].lock().await,
-            Asker::Owner { .. } => {
+            RecallScope::Policy { .. } => TURNS[0].lock().await,
+            RecallScope::Audience(_) => TURNS[1].lock().await,
+            RecallScope::Owner { .. } => {
                 let _place = WAITING.try_acquire().map_err(|_| RecallError::Busy)?;
                 TURNS[2].lock().await
             }
@@ -48,34 +48,36 @@ impl Asker {
     }
 
     pub(super) fn sees_people(&self) -> bool {
-        matches!(self, Asker::Policy { .. })
+        matches!(self, RecallScope::Policy { .. })
     }
 
     /// Returns `None` for the readers of a message.
     pub(super) fn visibility(&self) -> Option<&Visibility> {
         match self {
-            Asker::Policy { visibility, .. } | Asker::Owner { visibility, .. } => Some(visibility),
-            Asker::Audience(_) => None,
+            RecallScope::Policy { visibility, .. } | RecallScope::Owner { visibility, .. } => {
+                Some(visibility)
+            }
+            RecallScope::Audience(_) => None,
         }
     }
 
     pub(super) fn is_owner(&self) -> bool {
-        matches!(self, Asker::Owner { .. })
+        matches!(self, RecallScope::Owner { .. })
     }
 
     /// Returns whether the answer may name one of our packages.
     pub(super) fn sees(&self, cluster: &Cluster, id: &PackageId) -> Result<bool, ReadError> {
         match self {
-            Asker::Policy { visibility, .. } | Asker::Owner { visibility, .. } => {
+            RecallScope::Policy { visibility, .. } | RecallScope::Owner { visibility, .. } => {
                 cluster.can_see_package(visibility, id)
             }
-            Asker::Audience(shows) => Ok(shows(id)),
+            RecallScope::Audience(shows) => Ok(shows(id)),
         }
     }
 
     /// Returns whether the answer lists the releases of one of our packages.
     pub(super) fn lists(&self, cluster: &Cluster, id: &PackageId) -> Result<bool, ReadError> {
-        if let Asker::Owner { account, .. } = self
+        if let RecallScope::Owner { account, .. } = self
             && !cluster.access().includes(&cluster.owners(id)?, account)
         {
             return Ok(false);
@@ -105,7 +107,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_abandoned_question_keeps_its_turn_until_it_ends() {
-        let asker = Asker::Audience(Arc::new(|_| true));
+        let asker = RecallScope::Audience(Arc::new(|_| true));
         let (end, ended) = oneshot::channel::<()>();
         let abandoned = asker.in_turn(async { Ok(ended.await) }).now_or_never();
         assert!(abandoned.is_none());

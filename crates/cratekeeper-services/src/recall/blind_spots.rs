@@ -10,20 +10,23 @@ use cratekeeper_downloads::{Line, Part, Scope};
 
 use super::evidence::EARLIER_DAYS;
 use super::lists::ListEvidence;
-use super::{Asker, RecallError, ask_nodes, releases_since, today};
+use super::{RecallError, RecallScope, ask_nodes, releases_since, today};
 use crate::app::App;
 
 /// Number of days before today whose releases count.
 const DAYS: u32 = 7;
 
 /// Returns those that the asker may see, in order.
-pub async fn blind_spots(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallError> {
+pub async fn blind_spots(
+    app: &Arc<App>,
+    asker: RecallScope,
+) -> Result<Vec<BlindSpot>, RecallError> {
     let (shared, own) = (Arc::clone(app), asker.clone());
     let work = async move { find(&shared, own).await };
     asker.in_turn(Box::pin(work)).await
 }
 
-async fn find(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallError> {
+async fn find(app: &Arc<App>, asker: RecallScope) -> Result<Vec<BlindSpot>, RecallError> {
     let (nodes, _) = ask_nodes(app).await?;
     let since_day = today().minus(DAYS);
     let mut spots = app

@@ -8,7 +8,7 @@ use cratekeeper_domain::{
     Circumstances, Day, Format, KnownDownloads, Release, Suspect, Timestamp, start_of_day,
 };
 use cratekeeper_downloads::{
-    Coverage, Lack, Line, Numbering, Part, Scope, UNNAMED, UNRECORDED_PERSON,
+    Coverage, DownloadLogGap, Line, Numbering, Part, Scope, UNNAMED, UNRECORDED_PERSON,
 };
 use time::Date;
 
@@ -81,7 +81,7 @@ impl Evidence {
         let is_audited = |target: &Target| target.format == Format::Npm;
         let audits_count = malware_since.is_some() || targets.0.iter().any(is_audited);
         coverage.gaps.retain(|(day, lack)| {
-            since_day <= Day::from(*day) && (audits_count || *lack != Lack::Audits)
+            since_day <= Day::from(*day) && (audits_count || *lack != DownloadLogGap::Audits)
         });
         Ok(Evidence {
             downloads: found.downloads,

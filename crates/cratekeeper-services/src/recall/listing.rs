@@ -8,15 +8,15 @@ use cratekeeper_api::{Recall, RecalledRelease, RecalledVersion, VersionUser};
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    ContentDigest, Day, Finding, Mark, PackageId, PackagePart, Possession, Publisher, Reason,
-    Release, Releases, StreamId, Timestamp, Version,
+    ContentDigest, Day, Finding, Mark, PackageId, PackagePart, Publisher, Reason, Release,
+    Releases, StreamId, Timestamp, UsePeriod, Version,
 };
 use cratekeeper_downloads::is_project;
 use cratekeeper_formats::image::attached::subject_of;
 
 use super::evidence::Evidence;
 use super::targets::Targets;
-use super::{Asker, sentences};
+use super::{RecallScope, sentences};
 use crate::app::App;
 use crate::releases::retired_tags::restorable_tags;
 
@@ -36,7 +36,7 @@ impl Limits {
 
 pub(super) struct Listing {
     pub(super) app: Arc<App>,
-    pub(super) asker: Asker,
+    pub(super) asker: RecallScope,
     pub(super) targets: Targets,
     pub(super) evidence: Evidence,
     /// Clients that only audits show.
@@ -53,7 +53,7 @@ type Found = (Finding, usize);
 impl Listing {
     pub(super) fn new(
         app: Arc<App>,
-        asker: Asker,
+        asker: RecallScope,
         targets: Targets,
         evidence: Evidence,
     ) -> Listing {
@@ -330,7 +330,7 @@ fn keep_newest(places: &mut Vec<usize>, limit: usize) -> u64 {
     older as u64
 }
 
-pub(super) fn user_to_api(name: Option<&str>, possession: Possession) -> VersionUser {
+pub(super) fn user_to_api(name: Option<&str>, possession: UsePeriod) -> VersionUser {
     let kind = match name {
         Some(name) if is_project(name) => "project",
         Some(_) => "person",

@@ -8,7 +8,7 @@ use cratekeeper_domain::{Distribution, Ecosystem, Format, PackageId, PublicAdvis
 use cratekeeper_formats::sbom::Component;
 use cratekeeper_mirror::Coverage::{EndOfLife, UnknownRelease};
 
-use super::Asker;
+use super::RecallScope;
 use super::targets::{Subject, Target, Targets, meant_by};
 use crate::app::App;
 use crate::audit::findings::{Finding, advisories_of, findings_among};
@@ -59,7 +59,7 @@ impl ListEvidence {
     /// Also notes in each target which components stand for it. `verdicts` has the direct dependencies. `wants_malware` adds targets for all other malware.
     pub(super) fn find(
         app: &App,
-        asker: &Asker,
+        asker: &RecallScope,
         targets: &mut Targets,
         verdicts: Option<&Verdicts>,
         wants_malware: bool,
@@ -195,7 +195,11 @@ impl<'a> Search<'a> {
     }
 
     /// Like `meant`, but keeps our own packages and their public namesakes apart, and finds only malware under the name of a hidden one.
-    fn concerned(&mut self, asker: &Asker, component: &Component) -> Result<Vec<usize>, ReadError> {
+    fn concerned(
+        &mut self,
+        asker: &RecallScope,
+        component: &Component,
+    ) -> Result<Vec<usize>, ReadError> {
         let cluster = &self.app.cluster;
         let hidden =
             asker.visibility().map_or(Ok(false), |it| is_hidden(cluster, it, component))?;
@@ -212,9 +216,9 @@ impl<'a> Search<'a> {
 }
 
 /// A gap about one release of a distribution would reveal what a hidden image contains.
-fn may_learn(asker: &Asker, gap: &Gap) -> bool {
+fn may_learn(asker: &RecallScope, gap: &Gap) -> bool {
     let is_general = !matches!(gap, Gap::Advisories(.., UnknownRelease | EndOfLife));
-    is_general || matches!(asker, Asker::Policy { sees_everything, .. } if *sees_everything)
+    is_general || matches!(asker, RecallScope::Policy { sees_everything, .. } if *sees_everything)
 }
 
 /// Scanners guess only the groups of JARs, and the sources of a distribution's packages.

@@ -12,7 +12,7 @@ use cratekeeper_mirror::public::documents::Reload;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 
-use super::Asker;
+use super::RecallScope;
 use super::question::{Package, Question, VersionFilter};
 use super::sentences::Warning;
 use super::targets::public::{DOCUMENT_TIMEOUT, IMAGES_MAX};
@@ -24,7 +24,7 @@ const EVENTS_MAX: usize = 5_000;
 /// Adds the Go modules in use that differ only in their capitals from one in the question. Advisories also cover these, and package URLs have no capitals.
 pub(super) fn add_go_spellings(
     cluster: &Cluster,
-    asker: &Asker,
+    asker: &RecallScope,
     question: &mut Question,
 ) -> Result<(), ReadError> {
     let mut wanted: BTreeMap<String, BTreeSet<VersionFilter>> = BTreeMap::new();
@@ -52,7 +52,7 @@ pub(super) fn add_go_spellings(
 
 pub(super) fn about(
     app: &App,
-    asker: &Asker,
+    asker: &RecallScope,
     question: &Question,
 ) -> Result<Vec<Warning>, ReadError> {
     let cluster = &app.cluster;
@@ -96,7 +96,7 @@ pub(super) fn about(
 /// ecosystems without saying so, and `npm:debug` looks like `npm/debug`.
 fn namesakes(
     app: &App,
-    asker: &Asker,
+    asker: &RecallScope,
     question: &Question,
     package: &Package,
     asked: &BTreeSet<VersionFilter>,

@@ -6,8 +6,8 @@ use std::ops::ControlFlow;
 
 use cratekeeper_api::Recall;
 use cratekeeper_cluster::DownloadersOfNodes;
-use cratekeeper_domain::{Day, Possession};
-use cratekeeper_downloads::{Lack, Line, Part, Scope, is_project};
+use cratekeeper_domain::{Day, UsePeriod};
+use cratekeeper_downloads::{DownloadLogGap, Line, Part, Scope, is_project};
 use time::Date;
 
 use super::listing::user_to_api;
@@ -24,7 +24,7 @@ struct Pulls {
     places: HashMap<String, usize>,
     /// Number of releases before the unknown ones.
     named: usize,
-    found: BTreeMap<(usize, Option<String>), Possession>,
+    found: BTreeMap<(usize, Option<String>), UsePeriod>,
     with_people: bool,
     lacks_some: bool,
 }
@@ -59,7 +59,7 @@ pub(super) async fn add(
         let user = user_to_api(name.as_deref(), possession);
         all[place].pulled_by.push(user);
     }
-    let lacks_part = coverage.gaps.iter().any(|(_, lack)| *lack == Lack::Downloads);
+    let lacks_part = coverage.gaps.iter().any(|(_, lack)| *lack == DownloadLogGap::Downloads);
     if pulls.lacks_some || lacks_part || coverage.store_failed {
         recall.warnings.push(Warning::MissingPulls.into());
     }
@@ -85,7 +85,7 @@ impl Pulls {
             if let Some(known) = self.found.get_mut(&key) {
                 known.last_day = known.last_day.max(day);
             } else if self.found.len() < PULLS_MAX / share {
-                let possession = Possession { first_day: day, last_day: day, downloaded: true };
+                let possession = UsePeriod { first_day: day, last_day: day, downloaded: true };
                 self.found.insert(key, possession);
             } else {
                 self.lacks_some = true;

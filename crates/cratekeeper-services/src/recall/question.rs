@@ -12,7 +12,7 @@ use cratekeeper_domain::{
 use time::Date;
 use time::macros::format_description;
 
-use super::{Asker, today};
+use super::{RecallScope, today};
 use crate::app::App;
 
 /// Maximum length of a version. A digest with SHA-512 is the longest.
@@ -44,7 +44,7 @@ impl Question {
     pub(super) fn parse(
         app: &App,
         question: &RecallQuestion,
-        asker: &Asker,
+        asker: &RecallScope,
     ) -> Result<Question, Rejection> {
         let malware_since = question.malware_since.as_deref().map(past_day);
         if question.versions.is_empty() && malware_since.is_none() {

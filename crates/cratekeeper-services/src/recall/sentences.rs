@@ -6,7 +6,7 @@ use cratekeeper_api::mirrored::denied_target;
 use cratekeeper_api::{Recall, RecallWarning, RecalledVersion};
 use cratekeeper_domain::words::{counted, plural};
 use cratekeeper_domain::{Finding, Reason, Timestamp};
-use cratekeeper_downloads::Lack;
+use cratekeeper_downloads::DownloadLogGap;
 use time::Date;
 
 use super::targets::{Subject, Target};
@@ -31,7 +31,7 @@ pub(super) enum Warning {
     /// With the versions whose documents could not be read in time.
     UnreadDocuments(Vec<String>),
     NoRecords,
-    Gap(Lack, Vec<Date>),
+    Gap(DownloadLogGap, Vec<Date>),
     /// With the time up to which the records have its downloads.
     SilentNode(u64, Option<u64>),
     /// With the beginning of the records.
@@ -84,7 +84,7 @@ impl From<Warning> for RecallWarning {
                 some_of(&names)
             )),
             Warning::NoRecords => ("missing_day", "There is no record of downloads. Only those of the last minute are known.".into()),
-            Warning::Gap(lack @ (Lack::Node(_) | Lack::PartOfNode(_)), days) => ("node", gap_text(lack, &some_of(&days))),
+            Warning::Gap(lack @ (DownloadLogGap::Node(_) | DownloadLogGap::PartOfNode(_)), days) => ("node", gap_text(lack, &some_of(&days))),
             Warning::Gap(lack, days) => ("missing_day", gap_text(lack, &some_of(&days))),
             Warning::SilentNode(node, Some(until_ms)) => ("node", format!(
                 "Node {node} has not answered. Downloads through it are missing since {}.",
@@ -123,15 +123,17 @@ impl From<Warning> for RecallWarning {
     }
 }
 
-fn gap_text(lack: Lack, days: &str) -> String {
+fn gap_text(lack: DownloadLogGap, days: &str) -> String {
     match lack {
-        Lack::Record => {
+        DownloadLogGap::Record => {
             format!("There is no record of {days}. Others may have downloaded it then.")
         }
-        Lack::Downloads => format!("The records lack some downloads of {days}."),
-        Lack::Audits => format!("The records lack some audits of {days}."),
-        Lack::Node(node) => format!("The records lack downloads through node {node} on {days}."),
-        Lack::PartOfNode(node) => {
+        DownloadLogGap::Downloads => format!("The records lack some downloads of {days}."),
+        DownloadLogGap::Audits => format!("The records lack some audits of {days}."),
+        DownloadLogGap::Node(node) => {
+            format!("The records lack downloads through node {node} on {days}.")
+        }
+        DownloadLogGap::PartOfNode(node) => {
             format!("Node {node} has recorded nothing for a part of {days}. It may have crashed.")
         }
     }

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
-    AdvisoryKind, CRATES_IO, CrateVerdicts, PublicAdvisory, PublicId, UpstreamCrateId, Verdict,
+    AdvisoryKind, CRATES_IO, CrateVerdicts, PolicyVerdict, PublicAdvisory, PublicId,
+    UpstreamCrateId,
 };
 use cratekeeper_downloads::Downloader;
 use cratekeeper_mirror::public::owner::is_public;
@@ -57,7 +58,7 @@ fn of_crate(app: &App, krate: &UpstreamCrateId) -> Result<Spread, ReadError> {
     let logins = uses.iter().map(|first| first.login.as_ref());
     Ok(Spread {
         is_served: !verdicts.is_private
-            && used.any(|it| !matches!(it.verdict, Verdict::Denied { .. })),
+            && used.any(|it| !matches!(it.verdict, PolicyVerdict::Denied { .. })),
         versions: versions.iter().map(ToString::to_string).collect(),
         holders: logins.map(|it| it.map_or_else(Downloader::unnamed, Downloader::person)).collect(),
         advisory: None,
@@ -75,7 +76,7 @@ fn of_package(
     for (version, holders) in versions {
         let judged = verdicts.at(None, app.cluster.time_ms()).explain(version);
         if judged.malicious {
-            spread.is_served |= !matches!(judged.verdict, Verdict::Denied { .. });
+            spread.is_served |= !matches!(judged.verdict, PolicyVerdict::Denied { .. });
             spread.versions.push(version.clone());
             spread.holders.extend(holders.iter().cloned());
         }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use cratekeeper_api::RecalledVersion;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
-    Ecosystem, FirstDownload, Format, MavenOrder, PackageId, Verdict, names_version,
+    Ecosystem, FirstDownload, Format, MavenOrder, PackageId, PolicyVerdict, names_version,
     split_at_upstream,
 };
 use cratekeeper_formats::maven::folder_of;
@@ -19,7 +19,7 @@ use public::Document;
 use tokio::time::Instant;
 
 use super::question::{Package, Question, VersionFilter};
-use super::{Asker, RecallError, oldest_day};
+use super::{RecallError, RecallScope, oldest_day};
 use crate::app::App;
 
 /// Maximum number of documents that a recall holds at the same time.
@@ -142,8 +142,8 @@ impl Target {
         target
     }
 
-    fn note_verdict(&mut self, verdict: Verdict) {
-        if let Verdict::Denied { rule, .. } = verdict {
+    fn note_verdict(&mut self, verdict: PolicyVerdict) {
+        if let PolicyVerdict::Denied { rule, .. } = verdict {
             self.about.rule = Some(rule);
         }
     }
@@ -176,7 +176,7 @@ impl Targets {
     pub(super) async fn find(
         app: &Arc<App>,
         question: Question,
-        asker: &Asker,
+        asker: &RecallScope,
     ) -> Result<Targets, RecallError> {
         let deadline = Instant::now() + public::DOCUMENTS_TIMEOUT;
         let (mut packages, mut images) = (question.packages.into_iter().peekable(), 0);
@@ -225,7 +225,7 @@ impl Targets {
 
 fn find_versions(
     app: &App,
-    asker: &Asker,
+    asker: &RecallScope,
     package: &Package,
     asked: &BTreeSet<VersionFilter>,
     document: &Document,

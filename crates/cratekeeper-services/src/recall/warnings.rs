@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_api::RecalledVersion;
 use cratekeeper_domain::{Day, KnownDownloads, Timestamp};
-use cratekeeper_downloads::Lack;
+use cratekeeper_downloads::DownloadLogGap;
 use time::Date;
 
-use super::Asker;
+use super::RecallScope;
 use super::evidence::Evidence;
 use super::sentences::Warning;
 use super::targets::{Presence, Target, Targets};
@@ -16,7 +16,7 @@ use crate::app::App;
 /// Returns the warnings, the most important ones first.
 pub(super) fn about(
     app: &App,
-    asker: &Asker,
+    asker: &RecallScope,
     targets: &Targets,
     evidence: &Evidence,
     versions: &[RecalledVersion],
@@ -37,7 +37,8 @@ pub(super) fn about(
     all.extend(about_records(evidence));
     all.extend(about_uses(targets, evidence));
     all.extend(about_former_names(app, evidence));
-    let is_limited = matches!(asker, Asker::Policy { sees_everything, .. } if !sees_everything);
+    let is_limited =
+        matches!(asker, RecallScope::Policy { sees_everything, .. } if !sees_everything);
     let downloads = &evidence.downloads;
     let conditions = [
         (downloads.is_incomplete(), Warning::TooManyUsers),
@@ -59,7 +60,7 @@ fn about_records(evidence: &Evidence) -> Vec<Warning> {
     } else if coverage.since.is_none() {
         all.push(Warning::NoRecords);
     }
-    let mut days: BTreeMap<Lack, Vec<Date>> = BTreeMap::new();
+    let mut days: BTreeMap<DownloadLogGap, Vec<Date>> = BTreeMap::new();
     for (day, lack) in &coverage.gaps {
         if since_day <= Day::from(*day) {
             days.entry(*lack).or_default().push(*day);

@@ -28,7 +28,7 @@ pub use dependencies::Release;
 use forecasts::DryRun;
 pub use forecasts::{dry_run, forecast};
 pub use obstacles::{Obstacle, obstacles};
-pub use package_plan::{Fate, PlannedRelease, plan, scheduled_deletions};
+pub use package_plan::{PlannedOutcome, PlannedRelease, plan, scheduled_deletions};
 pub use restore::{RestorePlan, find_release};
 pub use survey::{Forecast, PackageForecast, UNUSED_DAYS};
 

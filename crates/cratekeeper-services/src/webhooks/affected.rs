@@ -17,7 +17,7 @@ use url::form_urlencoded::byte_serialize;
 use super::Webhook;
 use super::chat::{Line, Link, shortened};
 use crate::app::App;
-use crate::recall::{Asker, answer};
+use crate::recall::{RecallScope, answer};
 
 /// Maximum number of projects and of releases in a message, and of those that a chat names.
 const LISTED_MAX: usize = 20;
@@ -184,7 +184,7 @@ fn ask(app: &Arc<App>, webhook: &Arc<Webhook>, versions: Vec<String>) -> Option<
         receiver.may_name(id, &cluster.access()) && receiver.follows(&cluster, id).unwrap_or(false)
     };
     let question = RecallQuestion { versions, ..RecallQuestion::default() };
-    let asking = answer(app, &question, Asker::Audience(Arc::new(may_see)));
+    let asking = answer(app, &question, RecallScope::Audience(Arc::new(may_see)));
     let error = match Handle::current().block_on(timeout(wait, asking)) {
         Ok(Ok(recall)) => return Some(recall),
         Ok(Err(error)) => error.to_string(),

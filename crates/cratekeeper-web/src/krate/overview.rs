@@ -8,7 +8,7 @@ use cratekeeper_domain::{CrateCommand, CrateName, Version};
 use cratekeeper_formats::about::About;
 use cratekeeper_http::cargo::documentation::must_be_shown;
 use cratekeeper_http::error::{ApiError, see_other};
-use cratekeeper_pages::{CrateAbout, LoggedVersion, Specifics, VersionUrl};
+use cratekeeper_pages::{CrateAbout, FormatDetails, LoggedVersion, VersionUrl};
 use cratekeeper_services::app::App;
 
 use super::{CratePath, OpenCrate, short_link};
@@ -68,7 +68,7 @@ async fn page(visit: &Visit, name: &str, version: Option<&str>) -> Result<String
     let is_documented = head.documentation.is_some() && head.documented.is_none();
     let can_show = !shown.removed && must_be_shown(&visit.app, &krate.name).is_ok();
     let programs = contents.as_ref().map(|it| it.programs.clone());
-    let specifics = CrateAbout {
+    let details = CrateAbout {
         facts,
         tarball_bytes: shown.tarball_bytes,
         logged: logged(&visit.app, &krate.name, &shown.version)?,
@@ -81,7 +81,7 @@ async fn page(visit: &Visit, name: &str, version: Option<&str>) -> Result<String
         created_at_ms: krate.created_at_ms,
         contents,
         about,
-        specifics: Specifics::Crate(Box::new(specifics)),
+        details: FormatDetails::Crate(Box::new(details)),
     };
     overview.page(visit).await
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_api::Refusal;
-use cratekeeper_domain::{PublicId, Verdict, Version};
+use cratekeeper_domain::{PolicyVerdict, PublicId, Version};
 use cratekeeper_formats::public::PublicVersions;
 use cratekeeper_http::api::refusals::list_for;
 use cratekeeper_http::api::upstreams::mirrored_crate;
@@ -86,13 +86,13 @@ fn of_package(
     }
     let Some(listed) = versions.and_then(|it| it.get(version)) else {
         // A path is in no list, and its verdict needs none.
-        let is_free = id.package().is_upstream_path() && judged.verdict == Verdict::Free;
+        let is_free = id.package().is_upstream_path() && judged.verdict == PolicyVerdict::Free;
         return Ok(is_free.then_some(RefusalRemedy::AllowedNow));
     };
 
     // A file can be younger than its version, and some rules only decide when they see a file.
     let mut files = listed.files.iter();
-    let is_free = judged.verdict == Verdict::Free
+    let is_free = judged.verdict == PolicyVerdict::Free
         && files.all(|file| !judge.explain_file(version, &file.name).is_refused())
         && !judge.needs_license(version)
         && !verdicts.needs_extensions(versions, version, app.cluster.time_ms());
@@ -114,7 +114,7 @@ fn of_crate(app: &App, refusal: &Refusal) -> Result<Option<RefusalRemedy>, ApiEr
 
     let recorded = app.cluster.upstream_crate(&krate)?;
     let known = recorded.as_ref().and_then(|it| it.versions.get(&version));
-    let is_free = known.is_some_and(|it| about.verdict(&it.facts(), now_ms) == Verdict::Free);
+    let is_free = known.is_some_and(|it| about.verdict(&it.facts(), now_ms) == PolicyVerdict::Free);
     let is_allowed = is_free && !policy.keeps_private(&krate, false, now_ms);
     Ok(is_allowed.then_some(RefusalRemedy::AllowedNow))
 }

@@ -8,7 +8,7 @@ use cratekeeper_formats::about::About;
 use cratekeeper_formats::maven::dependency_elements;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::response::owners::shown_name;
-use cratekeeper_pages::{Contact, Contacts, FileAbout, OverviewPage, PackageHead, Specifics};
+use cratekeeper_pages::{Contact, Contacts, FileAbout, FormatDetails, OverviewPage, PackageHead};
 use cratekeeper_services::app::App;
 
 use super::OpenPackage;
@@ -32,7 +32,7 @@ pub(crate) struct Overview {
     /// What is inside of the shown version. `None` if it has neither a readme nor news.
     pub contents: Option<Arc<Contents>>,
     pub about: About,
-    pub specifics: Specifics,
+    pub details: FormatDetails,
 }
 
 impl Overview {
@@ -64,7 +64,7 @@ impl Overview {
                 total_bytes: total_bytes(app, &head.id)?,
                 links: links_of(&self.about),
                 license: self.about.license,
-                specifics: self.specifics,
+                details: self.details,
                 head,
             })
         });
@@ -102,7 +102,7 @@ pub(super) async fn page(visit: &Visit, open: OpenPackage) -> Result<String, Api
         created_at_ms: open.package.created_at_ms,
         about: about.unwrap_or_default(),
         contents,
-        specifics: Specifics::File(file),
+        details: FormatDetails::File(file),
     };
     overview.page(visit).await
 }

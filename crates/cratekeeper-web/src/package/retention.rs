@@ -7,7 +7,7 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::RuleRemoval;
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention::{
-    Fate, Forecast, PlannedRelease, forecast, forecast_ends, plan,
+    Forecast, PlannedOutcome, PlannedRelease, forecast, forecast_ends, plan,
 };
 
 use super::OpenPackage;
@@ -50,7 +50,7 @@ impl OpenPackage {
             return Ok(());
         };
         for planned in all {
-            if let Fate::Goes { day, rule } = planned.fate
+            if let PlannedOutcome::Goes { day, rule } = planned.fate
                 && (planned.is_marked || Some(day) <= last_day)
             {
                 let (count, first_day) = head.storage.leaving.unwrap_or((0, day));

@@ -7,7 +7,7 @@ use cratekeeper_domain::{Day, Package, PackageId, Pattern, Visibility};
 use cratekeeper_http::api::package::retention::keep;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{PackageStoragePage, RefusedForm, ReleaseList, ReleaseRow, ReleaseStatus};
-use cratekeeper_services::storage::retention::{Fate, PlannedRelease, forecast};
+use cratekeeper_services::storage::retention::{PlannedOutcome, PlannedRelease, forecast};
 use cratekeeper_services::storage::usage::{UsageQuestion, report};
 use futures::future::{BoxFuture, join};
 
@@ -101,22 +101,26 @@ fn row(
 ) -> Result<ReleaseRow, ReadError> {
     let PlannedRelease { release, tags, bytes, used_on, fate, is_marked, members } = planned;
     let by_rules = match fate {
-        Fate::Goes { day, rule } if is_marked || Some(day) <= last_day => {
+        PlannedOutcome::Goes { day, rule } if is_marked || Some(day) <= last_day => {
             ReleaseStatus::Leaving { day, rule }
         }
-        Fate::Goes { .. } if last_day.is_none() => ReleaseStatus::Unknown,
-        Fate::Goes { day, rule } => {
+        PlannedOutcome::Goes { .. } if last_day.is_none() => ReleaseStatus::Unknown,
+        PlannedOutcome::Goes { day, rule } => {
             ReleaseStatus::Staying(format!("is not due for the rule `{rule}` before {}", Day(day)))
         }
-        Fate::Stays(reason) => ReleaseStatus::Staying(reason),
-        Fate::NeededBy(other) if cluster.can_see_package(visibility, &other.package)? => {
+        PlannedOutcome::Stays(reason) => ReleaseStatus::Staying(reason),
+        PlannedOutcome::NeededBy(other)
+            if cluster.can_see_package(visibility, &other.package)? =>
+        {
             ReleaseStatus::Staying(format!(
                 "is needed by {} {}",
                 other.package.name(),
                 other.version
             ))
         }
-        Fate::NeededBy(_) => ReleaseStatus::Staying("is needed by another package".to_owned()),
+        PlannedOutcome::NeededBy(_) => {
+            ReleaseStatus::Staying("is needed by another package".to_owned())
+        }
     };
 
     let kept = members.iter().find_map(|member| package.keeps.get_key_value(member));

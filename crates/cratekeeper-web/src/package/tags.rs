@@ -13,7 +13,7 @@ use cratekeeper_http::api::package::attachments::{AttachedManifests, set_by_peop
 use cratekeeper_http::api::package::manifests::Reader;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::PAGE_ROWS_MAX;
-use cratekeeper_pages::{ImageAbout, PackageHead, Referrers, Specifics, TagRow, TagsPage};
+use cratekeeper_pages::{FormatDetails, ImageAbout, PackageHead, Referrers, TagRow, TagsPage};
 use cratekeeper_services::app::App;
 use tokio::time::timeout;
 
@@ -84,7 +84,7 @@ pub(super) async fn overview(
     let about = inside.as_ref().map(about).unwrap_or_default();
     let mut platforms = inside.map(|it| it.platforms).unwrap_or_default();
     platforms.retain(|(name, _)| !name.is_empty());
-    let specifics = ImageAbout {
+    let details = ImageAbout {
         shown,
         newest,
         platforms,
@@ -97,7 +97,7 @@ pub(super) async fn overview(
         created_at_ms: open.package.created_at_ms,
         contents: None,
         about,
-        specifics: Specifics::Image(Box::new(specifics)),
+        details: FormatDetails::Image(Box::new(details)),
     };
     overview.page(visit).await
 }

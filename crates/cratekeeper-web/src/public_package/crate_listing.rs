@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use cratekeeper_api::exception_command::exception_command;
 use cratekeeper_domain::{
-    AdvisoryKind, CRATES_IO, CrateName, CrateVerdicts, Login, PRIVATE_NAMES, Policy,
-    UpstreamCrateId, Verdict, Version, VersionVerdict,
+    AdvisoryKind, CRATES_IO, CrateName, CrateVerdicts, Login, PRIVATE_NAMES, Policy, PolicyVerdict,
+    UpstreamCrateId, Version, VersionVerdict,
 };
 use cratekeeper_http::api::upstreams::mirrored_crate;
 use cratekeeper_http::error::ApiError;
@@ -141,7 +141,7 @@ fn read(
     if verdicts.is_private {
         for version in &mut versions {
             let (rule, until_ms) = (PRIVATE_NAMES.to_owned(), None);
-            version.verdict = Verdict::Denied { rule, until_ms };
+            version.verdict = PolicyVerdict::Denied { rule, until_ms };
         }
     }
     let mut all = versions.iter();

@@ -3,7 +3,9 @@
 
 use axum::extract::Path;
 use axum::response::Response;
-use cratekeeper_domain::{CRATES_IO, CrateName, CrateVerdicts, UpstreamCrateId, Verdict, Version};
+use cratekeeper_domain::{
+    CRATES_IO, CrateName, CrateVerdicts, PolicyVerdict, UpstreamCrateId, Version,
+};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::mirror::{download, lookup};
 use cratekeeper_pages::{ComparedVersion, DiffHead, VersionUrl};
@@ -75,7 +77,7 @@ fn read(app: &App, krate: &UpstreamCrateId, now_ms: u64) -> Result<Recorded, Api
     let versions = verdicts.versions.iter().map(|it| RecordedVersion {
         version: it.recorded.line.version.clone(),
         yanked: it.recorded.line.yanked,
-        is_offered: !matches!(it.verdict, Verdict::Denied { .. }),
+        is_offered: !matches!(it.verdict, PolicyVerdict::Denied { .. }),
         published_at_ms: it.recorded.published_ms,
     });
     Ok(Recorded {

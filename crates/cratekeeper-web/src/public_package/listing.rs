@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use cratekeeper_cluster::FirstUse;
 use cratekeeper_domain::format::prerelease::is_stable;
 use cratekeeper_domain::format::ranges::line_of;
-use cratekeeper_domain::{Checksum, Format, Policy, PublicAdvisory, Verdict, Version};
+use cratekeeper_domain::{Checksum, Format, Policy, PolicyVerdict, PublicAdvisory, Version};
 use cratekeeper_pages::{MirroredAnswer, MirroredFile, MirroredHead, MirroredId, MirroredRow};
 
 use crate::diff::previous;
@@ -154,12 +154,12 @@ impl Listing {
 /// Returns the part of an answer that crates and public packages have in common. `refused_by` has the names of all rules that refuse the version.
 pub(super) fn answer(
     policy: &Policy,
-    verdict: &Verdict,
+    verdict: &PolicyVerdict,
     mut refused_by: Vec<String>,
 ) -> MirroredAnswer {
     let deciding = match verdict {
-        Verdict::Free => None,
-        Verdict::Hidden { rule, .. } | Verdict::Denied { rule, .. } => Some(rule),
+        PolicyVerdict::Free => None,
+        PolicyVerdict::Hidden { rule, .. } | PolicyVerdict::Denied { rule, .. } => Some(rule),
     };
     refused_by.retain(|name| Some(name) != deciding);
     MirroredAnswer {

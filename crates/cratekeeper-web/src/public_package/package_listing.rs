@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cratekeeper_domain::format::order::is_version;
-use cratekeeper_domain::{AdvisoryKind, Format, PublicId, Verdict};
+use cratekeeper_domain::{AdvisoryKind, Format, PolicyVerdict, PublicId};
 use cratekeeper_formats::public::{
-    Availability, ListedFile, PublicVersion, PublicVersions, Standings,
+    Availability, AvailabilityMap, ListedFile, PublicVersion, PublicVersions,
 };
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::public_packages::find_public;
@@ -81,7 +81,7 @@ impl Reader<'_> {
     fn listing(self, id: PublicId, asked: Option<&str>) -> Listing {
         let (verdicts, versions) = (&self.verdicts, self.versions);
         let used = verdicts.recorded.used_versions();
-        let row = |(listed, verdict): (&PublicVersion, Verdict)| MirroredRow {
+        let row = |(listed, verdict): (&PublicVersion, PolicyVerdict)| MirroredRow {
             published_ms: listed.published_ms,
             license: self.license(listed),
             is_yanked: !listed.files.is_empty() && listed.files.iter().all(|file| file.is_yanked),
@@ -121,7 +121,7 @@ impl Reader<'_> {
         }
     }
 
-    fn row(&self, version: &str, verdict: Verdict, used: &BTreeSet<&str>) -> MirroredRow {
+    fn row(&self, version: &str, verdict: PolicyVerdict, used: &BTreeSet<&str>) -> MirroredRow {
         let has =
             |kind| self.verdicts.advisories.iter().any(|it| it.kind == kind && it.affects(version));
         MirroredRow {
@@ -149,7 +149,7 @@ impl Reader<'_> {
     }
 
     /// Returns the files of a version: those that builds use first, then those that they cannot get.
-    fn files(&self, version: &str, standings: &Standings) -> Vec<MirroredFile> {
+    fn files(&self, version: &str, standings: &AvailabilityMap) -> Vec<MirroredFile> {
         let row = |file: &ListedFile| {
             let differs = standings.files.contains_key(&file.name);
             MirroredFile {
@@ -178,7 +178,7 @@ impl Reader<'_> {
             .then(|| self.row(version, judged.verdict, used))
     }
 
-    fn answer(&self, row: &MirroredRow, standings: &Standings) -> MirroredAnswer {
+    fn answer(&self, row: &MirroredRow, standings: &AvailabilityMap) -> MirroredAnswer {
         let (verdicts, version) = (&self.verdicts, row.version.as_str());
         let judge = verdicts.at(Some(self.versions), self.now_ms);
         let judged = judge.explain(version);
@@ -200,7 +200,7 @@ impl Reader<'_> {
         &self,
         listed: &PublicVersion,
         row: &MirroredRow,
-        standings: &Standings,
+        standings: &AvailabilityMap,
     ) -> Option<Obstacle> {
         let is_stored = |file: &ListedFile| {
             let recorded = self.verdicts.recorded.files.get(&file.name);
@@ -213,8 +213,8 @@ impl Reader<'_> {
             Some(Obstacle::OtherFile)
         } else {
             // Lists warn about a free version for no other reason.
-            let has_warning =
-                row.verdict == Verdict::Free && *standings.of(&row.version) != Availability::Free;
+            let has_warning = row.verdict == PolicyVerdict::Free
+                && *standings.of(&row.version) != Availability::Free;
             has_warning.then_some(Obstacle::YoungParts)
         }
     }

@@ -10,7 +10,8 @@ use cratekeeper_http::request::lookup::public_packages::seems_public;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
 use cratekeeper_pages::{
-    CachedRow, Elsewhere, ListedPackage, PackageList, PackageOrigin, Usability, mirrors_address,
+    CachedRow, ListedPackage, PackageList, PackageOrigin, UpstreamMatches, Usability,
+    mirrors_address,
 };
 use cratekeeper_services::app::App;
 
@@ -31,11 +32,11 @@ pub(super) async fn find(
     name: &str,
     format: Option<Format>,
     is_found: bool,
-) -> Result<Elsewhere, ApiError> {
+) -> Result<UpstreamMatches, ApiError> {
     let wants = |wanted| format.is_none_or(|format| format == wanted);
     let named = visit.app.mirrors.all_public().filter_map(|it| named_in(&visit.app, it, name));
     let ids: Vec<PublicId> = named.filter(|id| wants(id.format())).collect();
-    let mut found = Elsewhere::default();
+    let mut found = UpstreamMatches::default();
     if !ids.is_empty() {
         let now_ms = visit.now_ms();
         found = visit.read(move |app, visibility| public(app, visibility, ids, now_ms)).await?;
@@ -66,7 +67,7 @@ pub(super) async fn add_cached(
     text: &str,
     format: Option<Format>,
     results: &PackageList,
-    found: &mut Elsewhere,
+    found: &mut UpstreamMatches,
 ) -> Result<(), ApiError> {
     // The search itself finds mirrored crates by their names.
     let is_wanted = |it: &Format| {
@@ -138,8 +139,8 @@ fn public(
     visibility: &Visibility,
     ids: Vec<PublicId>,
     now_ms: u64,
-) -> Result<Elsewhere, ApiError> {
-    let mut found = Elsewhere::default();
+) -> Result<UpstreamMatches, ApiError> {
+    let mut found = UpstreamMatches::default();
     for id in ids {
         let known = app.cluster.public_packages_beginning(&id, PUBLIC_MAX)?;
         for other in known.iter().filter(|other| **other != id) {

@@ -2,7 +2,7 @@
 
 use cratekeeper_api::{Keep, Manifest, Package};
 use cratekeeper_domain::{Day, Format, PackageId, Timestamp};
-use cratekeeper_formats::retention::prune::Verdict;
+use cratekeeper_formats::retention::prune::PruneDecision;
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use serde_json::{Value, json};
 
@@ -21,7 +21,7 @@ pub(super) struct Plan {
     pub(super) position: Option<u64>,
     pub(super) releases: Vec<ReleaseFacts>,
     /// The newest comes first. Parts and signatures without a tag have none.
-    pub(super) verdicts: Vec<Verdict>,
+    pub(super) verdicts: Vec<PruneDecision>,
 }
 
 impl Plan {
@@ -44,12 +44,12 @@ impl Plan {
         Ok(Plan { id, position: package.position, releases, verdicts })
     }
 
-    pub(super) fn going(&self) -> impl Iterator<Item = &Verdict> {
+    pub(super) fn going(&self) -> impl Iterator<Item = &PruneDecision> {
         self.verdicts.iter().filter(|verdict| verdict.stays.is_none())
     }
 
     /// Returns the date of the last download. For an image, that includes its parts.
-    pub(super) fn downloaded_on(&self, verdict: &Verdict) -> Option<Day> {
+    pub(super) fn downloaded_on(&self, verdict: &PruneDecision) -> Option<Day> {
         let is_image = self.id.format() == Format::Image;
         let counted = verdict.together.iter().filter(|at| is_image || **at == verdict.release);
         counted.filter_map(|at| self.releases[*at].downloaded_on).max().map(Day)
@@ -58,7 +58,7 @@ impl Plan {
     /// Returns whether someone has kept, restored or signed an image since this plan. The registry would still remove it.
     pub(super) fn is_overruled(
         &self,
-        verdict: &Verdict,
+        verdict: &PruneDecision,
         graph: &ManifestGraph<'_>,
         now: &Manifest,
         kept: &[Keep],
@@ -70,7 +70,7 @@ impl Plan {
             || !now.referrers.iter().all(is_planned)
     }
 
-    pub(super) fn to_json(&self, verdict: &Verdict) -> Value {
+    pub(super) fn to_json(&self, verdict: &PruneDecision) -> Value {
         let release = &self.releases[verdict.release];
         let (id, name, time) =
             (self.id.as_str(), &release.name, Timestamp(release.published_at_ms));
@@ -86,7 +86,7 @@ impl Plan {
     }
 }
 
-pub(super) fn show(rows: &[(&Plan, &Verdict)], is_image: bool) {
+pub(super) fn show(rows: &[(&Plan, &PruneDecision)], is_image: bool) {
     let cells = rows.iter().map(|(plan, verdict)| {
         let release = &plan.releases[verdict.release];
         let chars = if is_image { DIGEST_SHOWN_CHARS } else { usize::MAX };
@@ -190,7 +190,7 @@ mod tests {
             id: PackageId::parse("image:a").unwrap(),
             position: None,
             releases: vec![named("old"), signature, named("other")],
-            verdicts: vec![Verdict { release: 0, together: vec![0], stays: None }],
+            verdicts: vec![PruneDecision { release: 0, together: vec![0], stays: None }],
         };
         let graph = ManifestGraph::new(&planned.releases);
 
@@ -270,8 +270,9 @@ mod tests {
         let package: Package = serde_json::from_value(answer).expect("a package");
         match Plan::new(&package, &parsed(line).expect("valid")) {
             Ok(Plan { releases: all, verdicts, .. }) => {
-                let describe =
-                    |it: Verdict| format!("{}: {}\n", all[it.release].name, or_dash(it.stays));
+                let describe = |it: PruneDecision| {
+                    format!("{}: {}\n", all[it.release].name, or_dash(it.stays))
+                };
                 verdicts.into_iter().map(describe).collect()
             }
             Err(error) => error.to_string(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use cratekeeper_api::{ClusterStatus, Package, Removal};
 use cratekeeper_domain::{Day, Feature, Format, Mark, Timestamp};
-use cratekeeper_formats::retention::prune::Verdict;
+use cratekeeper_formats::retention::prune::PruneDecision;
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -52,7 +52,7 @@ impl Removals<'_> {
         Ok(())
     }
 
-    async fn is_used(&mut self, plan: &Plan, verdict: &Verdict) -> anyhow::Result<bool> {
+    async fn is_used(&mut self, plan: &Plan, verdict: &PruneDecision) -> anyhow::Result<bool> {
         let names =
             Vec::from_iter(verdict.together.iter().map(|at| plan.releases[*at].name.clone()));
         Ok(self.rule.unpulled.is_some() && self.last_uses.include(plan.id.as_str(), &names).await?)

@@ -5,7 +5,7 @@ use std::io::{self, Read};
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
-use cratekeeper_formats::sbom::{self, Component, Doubt, SBOM_BYTES_MAX, Sbom};
+use cratekeeper_formats::sbom::{self, Component, SBOM_BYTES_MAX, Sbom, UncheckedReason};
 use tokio::process::Command;
 
 use super::layers::GIB_MAX;
@@ -143,7 +143,7 @@ fn complete(spdx: &[u8], details: &str) -> anyhow::Result<Sbom> {
             let place = path.trim_end_matches("/package.json");
             let parts = place.rsplit_once("node_modules/").or(place.rsplit_once('/'));
             let name = parts.map_or(place, |it| it.1);
-            list.add(Component::without_url(name, "", Doubt::Unreadable), []);
+            list.add(Component::without_url(name, "", UncheckedReason::Unreadable), []);
         }
     }
     Ok(list)

@@ -121,8 +121,8 @@ mod tests {
     use crate::limits::DAY_MS;
     use crate::test_registry::{crate_condition, rule, version};
     use crate::{
-        AdvisoryPattern, Condition, Effect, MirroredFacts, PublicFacts, Requirement,
-        UpstreamCrateId, Verdict,
+        AdvisoryPattern, Condition, Effect, MirroredFacts, PolicyVerdict, PublicFacts, Requirement,
+        UpstreamCrateId,
     };
 
     #[test]
@@ -178,7 +178,7 @@ mod tests {
                 public: PublicFacts::default(),
             };
             let verdict = policy.about(&krate).verdict(&facts, NOW_MS);
-            assert_eq!(verdict == Verdict::Free, is_free, "{conditions:?} {overrides:?}");
+            assert_eq!(verdict == PolicyVerdict::Free, is_free, "{conditions:?} {overrides:?}");
         }
     }
 

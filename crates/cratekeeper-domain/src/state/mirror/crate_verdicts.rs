@@ -1,7 +1,7 @@
 //! How clients see a mirrored crate at one time: the verdict on each version, and the index file for cargo.
 
 use crate::limits::LURE_LEAD_MS;
-use crate::mirror::Verdict;
+use crate::mirror::PolicyVerdict;
 use crate::name::UpstreamCrateId;
 use crate::state::mirror::policy::Policy;
 use crate::state::mirror::upstream::{UpstreamCrate, UpstreamVersion};
@@ -26,7 +26,7 @@ pub struct CrateVerdicts<'a> {
 #[derive(Debug, Clone)]
 pub struct VersionVerdict<'a> {
     pub recorded: &'a UpstreamVersion,
-    pub verdict: Verdict,
+    pub verdict: PolicyVerdict,
     /// Name of the rule that would decide if it did not only watch.
     pub watched_by: Option<&'a str>,
     /// True if the license can change the verdict, but no one has read it yet.
@@ -53,7 +53,7 @@ impl<'a> CrateVerdicts<'a> {
         for recorded in recorded.in_order() {
             let facts = recorded.facts();
             let verdict = policy.verdict(&facts, now_ms);
-            if verdict != Verdict::Free && policy.is_young(&facts, now_ms) {
+            if verdict != PolicyVerdict::Free && policy.is_young(&facts, now_ms) {
                 let since = facts.published_ms.map(|at| at.saturating_sub(LURE_LEAD_MS));
                 verdicts.lured_since_ms = earlier(verdicts.lured_since_ms, since);
             }
@@ -61,7 +61,7 @@ impl<'a> CrateVerdicts<'a> {
             let next_change = policy.next_change(&facts, now_ms);
             verdicts.next_change_ms = earlier(verdicts.next_change_ms, next_change);
             let watching = policy.watching(&facts, now_ms);
-            let is_denied = matches!(verdict, Verdict::Denied { .. });
+            let is_denied = matches!(verdict, PolicyVerdict::Denied { .. });
             verdicts.versions.push(VersionVerdict {
                 recorded,
                 verdict,
@@ -84,8 +84,8 @@ impl<'a> CrateVerdicts<'a> {
         for version in &self.versions {
             let recorded = version.recorded;
             let yanked = match version.verdict {
-                Verdict::Free => recorded.line.yanked && !self.is_lure(recorded),
-                Verdict::Hidden { .. } | Verdict::Denied { .. } => true,
+                PolicyVerdict::Free => recorded.line.yanked && !self.is_lure(recorded),
+                PolicyVerdict::Hidden { .. } | PolicyVerdict::Denied { .. } => true,
             };
             recorded.line.render(yanked, &mut file);
         }
@@ -108,7 +108,7 @@ impl<'a> CrateVerdicts<'a> {
 impl VersionVerdict<'_> {
     /// Returns whether cargo can choose this version for a new build.
     pub fn is_usable(&self) -> bool {
-        self.verdict == Verdict::Free && !self.recorded.line.yanked
+        self.verdict == PolicyVerdict::Free && !self.recorded.line.yanked
     }
 }
 

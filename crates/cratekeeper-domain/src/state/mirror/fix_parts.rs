@@ -129,8 +129,8 @@ mod tests {
     use super::*;
     use crate::limits::DAY_MS;
     use crate::{
-        Advisory, AdvisoryKind, CrateVerdicts, PackedLines, Requirement, UpstreamEvent, Verdict,
-        parse_upstream_file,
+        Advisory, AdvisoryKind, CrateVerdicts, PackedLines, PolicyVerdict, Requirement,
+        UpstreamEvent, parse_upstream_file,
     };
 
     const NOW_MS: u64 = 20_000 * DAY_MS;
@@ -202,7 +202,8 @@ mod tests {
         for (krate, recorded) in files {
             let verdicts = CrateVerdicts::new(krate, recorded, &policy, NOW_MS);
             let young = verdicts.versions.iter().filter(|it| {
-                it.verdict == Verdict::Free && Some(NOW_MS - DAY_MS) < it.recorded.published_ms
+                it.verdict == PolicyVerdict::Free
+                    && Some(NOW_MS - DAY_MS) < it.recorded.published_ms
             });
             free.extend(young.map(|it| format!("{krate}@{}", it.recorded.line.version)));
         }

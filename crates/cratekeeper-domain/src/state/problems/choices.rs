@@ -7,7 +7,7 @@ use crate::checksum::Checksum;
 use crate::krate::requirement::first_match;
 use crate::krate::{Dependency, Version};
 use crate::mirror::{
-    AdvisoryVersion, CratePolicy, MirroredFacts, PublicAdvisory, PublicFacts, Verdict,
+    AdvisoryVersion, CratePolicy, MirroredFacts, PolicyVerdict, PublicAdvisory, PublicFacts,
 };
 use crate::name::UpstreamCrateId;
 use crate::state::mirror::policy::Policy;
@@ -227,8 +227,8 @@ impl<'a> Judge<'a> {
         // New builds can soon use a version that is too young today.
         let facts = MirroredFacts { published_ms: None, ..*facts };
         let refusing = match self.policy.verdict(&facts, self.now_ms) {
-            Verdict::Free => None,
-            Verdict::Hidden { rule, .. } | Verdict::Denied { rule, .. } => Some(rule),
+            PolicyVerdict::Free => None,
+            PolicyVerdict::Hidden { rule, .. } | PolicyVerdict::Denied { rule, .. } => Some(rule),
         };
 
         // A yank is the usual fate of a version with an advisory, and lock files still select it.

@@ -8,7 +8,7 @@ use xmlparser::{ElementEnd, Token, Tokenizer};
 use super::{coordinates, is_plain, is_release};
 use crate::maven::document::Document;
 use crate::maven::plugins::write_plugins;
-use crate::public::{Inventory, InventoryVersion, Standings, invalid};
+use crate::public::{AvailabilityMap, Inventory, InventoryVersion, invalid};
 
 /// Notes that have the names of their elements. Clients choose these versions if a project names none.
 const NEWEST: [&str; 2] = ["latest", "release"];
@@ -90,7 +90,7 @@ fn visit_elements<'a>(
 }
 
 /// Renders the list for clients, without refused versions.
-pub fn render(name: &str, inventory: &Inventory, standings: &Standings) -> Vec<u8> {
+pub fn render(name: &str, inventory: &Inventory, standings: &AvailabilityMap) -> Vec<u8> {
     let mut document = Document::new();
     let lines = inventory.notes.get(PLUGINS);
     // A group that only has plugins is not an artifact.
@@ -109,7 +109,7 @@ pub fn render(name: &str, inventory: &Inventory, standings: &Standings) -> Vec<u
     document.finish().into_bytes()
 }
 
-fn write_versions(document: &mut Document, inventory: &Inventory, standings: &Standings) {
+fn write_versions(document: &mut Document, inventory: &Inventory, standings: &AvailabilityMap) {
     let offered = inventory.offered(standings).map(|it| it.version.as_str());
     let versions: Vec<&str> = offered.filter(|version| is_release(version)).collect();
     document.open("versioning");

@@ -2,14 +2,14 @@
 
 use semver::Version;
 
-use crate::public::{Availability, Standings};
+use crate::public::{Availability, AvailabilityMap};
 
 /// Returns the version that the upstream has `tagged`, or the highest allowed one before it. Higher ones are the last choice: their authors do
 /// not recommend them yet. A prerelease never replaces a release.
 pub(crate) fn latest<'a>(
     versions: impl Iterator<Item = &'a str>,
     tagged: Option<&'a str>,
-    standings: &Standings,
+    standings: &AvailabilityMap,
 ) -> Option<&'a str> {
     if tagged.is_some_and(|version| *standings.of(version) == Availability::Free) {
         return tagged;

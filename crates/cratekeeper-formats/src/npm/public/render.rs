@@ -11,7 +11,7 @@ use super::kind::Kind;
 use super::manifest::Manifests;
 use super::tags::tags;
 use crate::npm::object::Object;
-use crate::public::{Availability, Standings};
+use crate::public::{Availability, AvailabilityMap};
 
 /// Maximum number of reasons in the message about restricted versions, and of the versions that it names for each.
 const REASONS_MAX: usize = 10;
@@ -20,7 +20,7 @@ const NAMED_VERSIONS_MAX: usize = 10;
 /// `url` is what clients have as their `registry`, without a slash at its end.
 pub fn render(
     document: &PublicDocument<'_>,
-    standings: &Standings,
+    standings: &AvailabilityMap,
     kind: Kind,
     url: &str,
 ) -> Vec<u8> {
@@ -68,7 +68,7 @@ pub fn render(
 /// Returns what the full document says about one version, which can be named by a tag.
 pub fn render_version(
     document: &PublicDocument<'_>,
-    standings: &Standings,
+    standings: &AvailabilityMap,
     version_or_tag: &str,
     url: &str,
 ) -> Option<Vec<u8>> {
@@ -84,7 +84,7 @@ pub fn render_version(
     Some(rendered.finish())
 }
 
-pub fn render_tags(document: &PublicDocument<'_>, standings: &Standings) -> Vec<u8> {
+pub fn render_tags(document: &PublicDocument<'_>, standings: &AvailabilityMap) -> Vec<u8> {
     let mut rendered = Object::new();
     for (tag, version) in tags(document, standings, Kind::Full) {
         rendered.text(tag, version);
@@ -106,7 +106,12 @@ fn is_steered_by_tag(document: &PublicDocument<'_>, version: &str, ours: Option<
         && entries.any(|it| Some(it.version) == ours && is_preferred(it))
 }
 
-fn write_restrictions(to: &mut Object, name: &str, entries: &[&Entry<'_>], standings: &Standings) {
+fn write_restrictions(
+    to: &mut Object,
+    name: &str,
+    entries: &[&Entry<'_>],
+    standings: &AvailabilityMap,
+) {
     to.text("message", &message(entries, standings));
     to.object("versions", |versions| {
         for entry in entries {
@@ -120,7 +125,7 @@ fn write_restrictions(to: &mut Object, name: &str, entries: &[&Entry<'_>], stand
 
 /// npm prints the same message for each restricted version. So it has a line for each reason, beginning with the highest versions. Prereleases
 /// come last, because a package can have a new one every hour.
-fn message(entries: &[&Entry<'_>], standings: &Standings) -> String {
+fn message(entries: &[&Entry<'_>], standings: &AvailabilityMap) -> String {
     let mut versions: Vec<&str> = entries.iter().map(|entry| entry.version).collect();
     versions.sort_by_cached_key(|version| {
         let number = semver::Version::parse(version).ok();
@@ -160,13 +165,13 @@ mod tests {
 
     const URL: &str = "https://crates.example.com/npm";
 
-    fn rendered(name: &str, json: &str, standings: &Standings, kind: Kind) -> Value {
+    fn rendered(name: &str, json: &str, standings: &AvailabilityMap, kind: Kind) -> Value {
         let document = read(name, json.as_bytes()).unwrap();
         serde_json::from_slice(&render(&document, standings, kind, URL)).unwrap()
     }
 
     fn odd(kind: Kind) -> Value {
-        rendered("@acme/Old", ODD, &Standings::default(), kind)
+        rendered("@acme/Old", ODD, &AvailabilityMap::default(), kind)
     }
 
     fn fields(object: &Value) -> String {
@@ -222,8 +227,8 @@ mod tests {
             "v\u0065rsions":{"2.0.0":{"dist":{"tarball":"https://example.net/g"}}}}"#;
         let document = read("ui", json.as_bytes()).unwrap();
         for kind in [Kind::Full, Kind::Install, Kind::Abbreviated] {
-            let text =
-                String::from_utf8(render(&document, &Standings::default(), kind, URL)).unwrap();
+            let text = String::from_utf8(render(&document, &AvailabilityMap::default(), kind, URL))
+                .unwrap();
             assert!(!text.contains("example.net"), "{text}");
         }
     }
@@ -233,8 +238,11 @@ mod tests {
         let mut json = document(&["1.0.0", "1.1.0", "2.0.0", "3.0.0"].map(|it| (it, Some(1))));
         json["dist-tags"] = json!({"latest": "2.0.0", "next": "3.0.0"});
         let warned = ("1.1.0".to_owned(), Availability::Deprecated("young".to_owned()));
-        let standings =
-            Standings::from_iter([warned, restricted("2.0.0", "a"), restricted("3.0.0", "b")]);
+        let standings = AvailabilityMap::from_iter([
+            warned,
+            restricted("2.0.0", "a"),
+            restricted("3.0.0", "b"),
+        ]);
         let text = json.to_string();
         let for_npm = rendered("ui", &text, &standings, Kind::Install);
         assert_eq!(fields(&for_npm["versions"]), "1.0.0 1.1.0");

@@ -9,7 +9,7 @@ use semver::Version;
 use super::document::{PublicDocument, unix_ms};
 use super::kind::Kind;
 use super::latest::latest;
-use crate::public::{Availability, Standings};
+use crate::public::{Availability, AvailabilityMap};
 
 /// Minimum length of an abbreviated commit hash in a version.
 const HASH_CHARS_MIN: usize = 6;
@@ -22,7 +22,7 @@ struct Release<'d> {
 
 pub(super) fn tags<'d>(
     document: &'d PublicDocument<'_>,
-    standings: &Standings,
+    standings: &AvailabilityMap,
     kind: Kind,
 ) -> BTreeMap<&'d str, &'d str> {
     let upstreams = document.tags.iter().map(|(tag, it)| (*tag, &**it));
@@ -66,7 +66,7 @@ fn newest_allowed<'d>(
     releases: &[Release<'d>],
     tag: &str,
     version: &str,
-    standings: &Standings,
+    standings: &AvailabilityMap,
 ) -> Option<&'d str> {
     let tagged = releases.iter().find(|it| it.text == version)?;
     let line = tagged.line(tag);

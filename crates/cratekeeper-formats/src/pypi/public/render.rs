@@ -7,7 +7,7 @@ use time::format_description::BorrowedFormatItem;
 use time::macros::format_description;
 
 use super::project::{File, Project};
-use crate::public::{Availability, Integrity, Standings};
+use crate::public::{Availability, AvailabilityMap, Integrity};
 use crate::pypi::page::{self, CoreMetadata, Form, Hash, Links, Meta, Page, YankField};
 
 /// The version of the API with provenance and status, and the last one that allows files without a size.
@@ -17,7 +17,7 @@ const API_VERSION_WITHOUT_SIZES: &str = "1.0";
 /// `url` is the public URL of the registry, without a slash at its end.
 pub fn render(
     project: &Project,
-    standings: &Standings,
+    standings: &AvailabilityMap,
     form: Form,
     links: Links,
     url: &str,

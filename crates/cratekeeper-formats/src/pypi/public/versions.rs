@@ -6,7 +6,7 @@ use cratekeeper_domain::PythonVersion;
 
 use super::project::{File, Project};
 use crate::public::{
-    Availability, ChangedFile, ListedFile, PublicVersion, PublicVersions, Standings,
+    Availability, AvailabilityMap, ChangedFile, ListedFile, PublicVersion, PublicVersions,
 };
 
 impl Project {
@@ -70,7 +70,10 @@ fn listed(file: &File, is_quarantined: bool) -> ListedFile {
 }
 
 /// Returns the version that pip would choose: the highest that does not look yanked, and a prerelease only if there is no other.
-pub(crate) fn latest<'a>(versions: &'a [PublicVersion], standings: &Standings) -> Option<&'a str> {
+pub(crate) fn latest<'a>(
+    versions: &'a [PublicVersion],
+    standings: &AvailabilityMap,
+) -> Option<&'a str> {
     let is_offered = |it: &&PublicVersion| {
         it.deprecated.is_none() && *standings.of(&it.version) == Availability::Free
     };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::Json;
 use cratekeeper_api::{BundleFile, BundleOffer, BundlePackage, BundleWishes, OfferedFile};
 use cratekeeper_domain::limits::PUBLIC_REMOVALS_PER_COMMAND_MAX;
-use cratekeeper_domain::{Checksum, Format, PublicCommand, PublicFile, PublicId, Verdict};
+use cratekeeper_domain::{Checksum, Format, PolicyVerdict, PublicCommand, PublicFile, PublicId};
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::Reload;
 use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
@@ -86,7 +86,7 @@ async fn denied_versions(
     let mut versions = BTreeSet::from_iter(files.iter().map(|file| file.version.clone()));
     versions.retain(|version| {
         let judged = verdicts.at(listed.as_deref(), app.cluster.time_ms()).explain(version);
-        matches!(judged.verdict, Verdict::Denied { .. })
+        matches!(judged.verdict, PolicyVerdict::Denied { .. })
     });
     Ok(versions)
 }

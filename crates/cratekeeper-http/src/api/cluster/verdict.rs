@@ -29,14 +29,14 @@ impl Health {
 }
 
 #[derive(Debug)]
-pub struct Verdict {
+pub struct HealthReport {
     pub health: Health,
     /// What this means, and what to do, in complete sentences.
     pub findings: Vec<String>,
 }
 
 /// Returns the state of the cluster, and what it means.
-pub async fn examine(app: &App) -> Result<(ClusterStatus, Verdict), ReadError> {
+pub async fn examine(app: &App) -> Result<(ClusterStatus, HealthReport), ReadError> {
     let mut status = app.cluster.status().await?;
     if app.cluster.has_quorum() {
         let verdict = with_majority(&status.members, app.store.troubles(), now_ms());
@@ -61,7 +61,11 @@ pub async fn examine(app: &App) -> Result<(ClusterStatus, Verdict), ReadError> {
     Ok((status, verdict))
 }
 
-fn without_majority(missing: Option<String>, members_only: bool, serves_reads: bool) -> Verdict {
+fn without_majority(
+    missing: Option<String>,
+    members_only: bool,
+    serves_reads: bool,
+) -> HealthReport {
     let builds = if members_only {
         "Builds fail as well, because tokens cannot be checked."
     } else if serves_reads {
@@ -76,19 +80,19 @@ fn without_majority(missing: Option<String>, members_only: bool, serves_reads: b
     ];
     let advice = "Start the stopped nodes, or repair the network between them. If most volumes are permanently lost, follow \"Disaster recovery\" in the documentation.";
     let findings = known.into_iter().map(str::to_owned);
-    Verdict {
+    HealthReport {
         health: Health::NoMajority,
         findings: findings.chain(missing).chain([advice.to_owned()]).collect(),
     }
 }
 
-fn with_majority(members: &[MemberStatus], store: Option<String>, now_ms: u64) -> Verdict {
+fn with_majority(members: &[MemberStatus], store: Option<String>, now_ms: u64) -> HealthReport {
     let mut problems = problems(members, now_ms);
     problems.extend(store.map(|problem| format!("Packages: {problem}.")));
     if problems.is_empty() {
-        Verdict { health: Health::Healthy, findings: vec![reserve(members)] }
+        HealthReport { health: Health::Healthy, findings: vec![reserve(members)] }
     } else {
-        Verdict { health: Health::Degraded, findings: problems }
+        HealthReport { health: Health::Degraded, findings: problems }
     }
 }
 
@@ -206,7 +210,7 @@ mod tests {
 
     fn findings_with(members: &[MemberStatus], store: Option<&str>) -> String {
         let store = store.map(str::to_owned);
-        let Verdict { health, findings } = with_majority(members, store, NOW_MS);
+        let HealthReport { health, findings } = with_majority(members, store, NOW_MS);
         format!("{}: {}", health.as_str(), findings.join("\n"))
     }
 

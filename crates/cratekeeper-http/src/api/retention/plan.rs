@@ -7,7 +7,7 @@ use cratekeeper_api::{self as api, PlannedRemovals, RetentionPlan};
 use cratekeeper_domain::{Day, PackageId, Pattern, RetentionRules};
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention::{
-    self, Fate, Forecast, PackageForecast, PlannedRelease,
+    self, Forecast, PackageForecast, PlannedOutcome, PlannedRelease,
 };
 
 use super::notice;
@@ -96,9 +96,9 @@ async fn add_releases(
 
 fn to_api(id: &PackageId, planned: PlannedRelease) -> api::PlannedRelease {
     let (goes_on, rule, stays) = match planned.fate {
-        Fate::Goes { day, rule } => (Some(Day(day)), Some(rule), None),
-        Fate::Stays(reason) => (None, None, Some(reason)),
-        Fate::NeededBy(dependent) => {
+        PlannedOutcome::Goes { day, rule } => (Some(Day(day)), Some(rule), None),
+        PlannedOutcome::Stays(reason) => (None, None, Some(reason)),
+        PlannedOutcome::NeededBy(dependent) => {
             let reason = format!("is needed by {} {}", dependent.package, dependent.version);
             (None, None, Some(reason))
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    Checksum, Condition, FetchedFile, Format, Policy, PublicId, Verdict, shown,
+    Checksum, Condition, FetchedFile, Format, Policy, PolicyVerdict, PublicId, shown,
 };
 use cratekeeper_formats::maven::public::pom_name;
 use cratekeeper_formats::public::{Integrity, PublicVersions};
@@ -150,7 +150,7 @@ async fn versions_for_rules(
     // The rule can be younger than the first use, or the record was lost.
     if document.is_some_and(|it| may_be_new(mirror, id, &verdicts.policy, it)) {
         let verdict = verdicts.at(document, now_ms(mirror)).explain(version).verdict;
-        if matches!(verdict, Verdict::Denied { .. }) {
+        if matches!(verdict, PolicyVerdict::Denied { .. }) {
             mirror.documents.date_package(id).await?;
             return Ok((any_versions(mirror, id, &known.name).await?, false));
         }

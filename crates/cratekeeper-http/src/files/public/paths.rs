@@ -6,7 +6,7 @@ use axum::Router;
 use axum::response::Response;
 use axum::routing::get;
 use cratekeeper_domain::format::plain::{date_of_version, file_name, version_of_date};
-use cratekeeper_domain::{FetchedFile, PublicId, Verdict};
+use cratekeeper_domain::{FetchedFile, PolicyVerdict, PublicId};
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::must_be_enabled;
 use cratekeeper_mirror::public::verdicts::PublicVerdicts;
@@ -92,7 +92,8 @@ async fn apply_rules(
         return Ok(());
     };
     let verdict = verdicts.at(None, now_ms).explain("").verdict;
-    if matches!(verdict, Verdict::Hidden { .. }) && (!is_new || mirror.has_changing(id).await) {
+    if matches!(verdict, PolicyVerdict::Hidden { .. }) && (!is_new || mirror.has_changing(id).await)
+    {
         return Ok(());
     }
 

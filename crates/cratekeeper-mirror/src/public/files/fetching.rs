@@ -13,7 +13,7 @@ use cratekeeper_store::{FileKey, new_object_id};
 use cratekeeper_upstream::{Fault, Transfer};
 
 use super::listing::Listing;
-use super::stored::Lack;
+use super::stored::CacheMiss;
 use crate::Osv;
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::growing_file::GrowingFile;
@@ -29,7 +29,7 @@ pub(super) struct FileRequest {
     pub(super) name: String,
     /// `None` before its first use.
     pub(super) known: Option<FetchedFile>,
-    pub(super) lack: Lack,
+    pub(super) lack: CacheMiss,
     /// The advisories for the rules, if these must see the content before the file is in use.
     pub(super) examined_with: Option<Arc<Osv>>,
 }
@@ -109,14 +109,14 @@ impl PublicMirror {
         file.finish(Ok(Arc::clone(&content)));
         let turn = self.files.storing.turn().await;
         match wanted.lack {
-            Lack::Unreachable => {}
+            CacheMiss::Unreachable => {}
             // With the same ID, the repair needs no leader and no free space.
-            Lack::Lost(object) => {
+            CacheMiss::Lost(object) => {
                 if self.write(wanted, &content, object).await {
                     tracing::warn!(%object, package = %wanted.id, file = used.name, "repaired a missing or corrupt object with the file of the upstream");
                 }
             }
-            Lack::NoObject => {
+            CacheMiss::NoObject => {
                 let object = self.store(wanted, &content, &file).await;
                 if object.is_some() || wanted.known.is_none() {
                     self.files.uses.add(&wanted.id, FetchedFile { object, ..used });
@@ -192,7 +192,7 @@ impl PublicMirror {
     fn can_fetch(&self, wanted: &FileRequest) -> Result<(), MirrorFailure> {
         let (name, is_offline) = (&wanted.name, self.upstream.is_offline());
         let why = match wanted.lack {
-            Lack::NoObject if is_offline => {
+            CacheMiss::NoObject if is_offline => {
                 let kind = FailureKind::Denied;
                 return Err(MirrorFailure::offline_public(kind, name, &self.name));
             }

@@ -17,7 +17,7 @@ use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use super::fetching::FileRequest;
-use super::stored::{Lack, ReadFrom};
+use super::stored::{CacheMiss, ReadFrom};
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::growing_file::{GrowingFile, TarballBytes};
 use crate::public::PublicMirror;
@@ -67,7 +67,7 @@ impl PublicMirror {
         let known = self.files.known(id, name)?;
         let can_store = |it: &FetchedFile| it.object.is_none() && self.files.has_room(it.bytes);
         if known.as_ref().is_some_and(can_store) && !self.upstream.is_offline() {
-            drop(self.fetch(id, name, known, Lack::NoObject, None));
+            drop(self.fetch(id, name, known, CacheMiss::NoObject, None));
         }
         Ok(())
     }
@@ -145,7 +145,7 @@ impl PublicMirror {
         // Each client of this fetch now sends a request of its own.
         file.finish(Err(MirrorFailure::no_space(&wanted.id)));
         // A client can have noticed the loss at the end of its download, and be gone.
-        if let Lack::Lost(object) = wanted.lack {
+        if let CacheMiss::Lost(object) = wanted.lack {
             self.repair_layer(&wanted.id, &content, object).await;
         }
     }

@@ -8,7 +8,7 @@ use cratekeeper_upstream::{DocumentAnswer, Fault, FilePart};
 use tokio::time::timeout;
 
 use super::fetching::FileRequest;
-use super::stored::Lack;
+use super::stored::CacheMiss;
 use crate::failure::MirrorFailure;
 use crate::measures::What;
 use crate::public::PublicMirror;
@@ -111,7 +111,9 @@ impl PublicMirror {
         let listed = match self.documents.versions(id, Need::File(name)).await {
             Ok(versions) => Listing::find(&versions, name),
             // The document is in the store, too. The recorded checksum makes it safe to use the upstream's.
-            Err(_) if wanted.lack == Lack::Unreachable => self.listed_upstream(id, name).await?,
+            Err(_) if wanted.lack == CacheMiss::Unreachable => {
+                self.listed_upstream(id, name).await?
+            }
             Err(failure) => return Err(failure),
         };
         listed.ok_or_else(|| MirrorFailure::missing(name, &self.name))

@@ -28,7 +28,7 @@ pub enum ReadFrom {
 
 /// Why a file cannot be read from the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Lack {
+pub(super) enum CacheMiss {
     /// The file is new or was cleaned, or there was no space for it.
     NoObject,
     /// Its object is missing or corrupt.
@@ -37,13 +37,13 @@ pub(super) enum Lack {
     Unreachable,
 }
 
-impl Lack {
-    fn after(error: &StoreError, id: &PublicId, file: &FetchedFile, object: ObjectId) -> Lack {
+impl CacheMiss {
+    fn after(error: &StoreError, id: &PublicId, file: &FetchedFile, object: ObjectId) -> CacheMiss {
         tracing::warn!(package = %id, file = file.name, error = with_causes(error), "cannot read a public file from the store");
         match error {
-            StoreError::Absent(_) | StoreError::Corrupt(_) => Lack::Lost(object),
+            StoreError::Absent(_) | StoreError::Corrupt(_) => CacheMiss::Lost(object),
             StoreError::Unavailable(_) | StoreError::NotShared(_) | StoreError::NoSpace { .. } => {
-                Lack::Unreachable
+                CacheMiss::Unreachable
             }
         }
     }
@@ -83,11 +83,11 @@ impl PublicMirror {
         file: &FetchedFile,
         part: Option<Range<u64>>,
         from: ReadFrom,
-    ) -> Result<OpenFile, Lack> {
-        let object = file.object.ok_or(Lack::NoObject)?;
+    ) -> Result<OpenFile, CacheMiss> {
+        let object = file.object.ok_or(CacheMiss::NoObject)?;
         let stored = StoredFile::in_object(file.checksum, object, file.bytes);
         let begun = self.read_ahead(stored, part.filter(|it| *it != (0..file.bytes)), from).await;
-        let chunks = begun.map_err(|error| Lack::after(&error, id, file, object))?;
+        let chunks = begun.map_err(|error| CacheMiss::after(&error, id, file, object))?;
         self.measures.tarballs.count(Origin::Cache);
         let (mirror, package, sent) = (Arc::clone(self), id.clone(), file.clone());
         let counted = chunks.map(move |read| match read {
@@ -96,9 +96,9 @@ impl PublicMirror {
                 Ok(chunk)
             }
             Err(error) => {
-                let lack = Lack::after(&error, &package, &sent, object);
+                let lack = CacheMiss::after(&error, &package, &sent, object);
                 // Replaces a corrupt object, so that the next download succeeds.
-                if lack != Lack::Unreachable {
+                if lack != CacheMiss::Unreachable {
                     drop(mirror.fetch(&package, &sent.name, Some(sent.clone()), lack, None));
                 }
                 Err(MirrorFailure::interrupted())

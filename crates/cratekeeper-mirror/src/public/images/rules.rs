@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cratekeeper_domain::{FetchedFile, Policy, PublicId, Verdict};
+use cratekeeper_domain::{FetchedFile, Policy, PolicyVerdict, PublicId};
 
 use super::KnownImage;
 use crate::Osv;
@@ -84,9 +84,9 @@ impl<'a> Rules<'a> {
             let versions = self.known.versions_for(digest);
             let judged = self.on(digest)?.at(Some(&versions), self.now_ms).explain(digest);
             match judged.verdict {
-                Verdict::Free => free.push(digest),
-                Verdict::Hidden { .. } if judged.in_use => in_use.push(digest),
-                Verdict::Hidden { .. } | Verdict::Denied { .. } => {}
+                PolicyVerdict::Free => free.push(digest),
+                PolicyVerdict::Hidden { .. } if judged.in_use => in_use.push(digest),
+                PolicyVerdict::Hidden { .. } | PolicyVerdict::Denied { .. } => {}
             }
             if free.len() == limit {
                 break;
@@ -131,12 +131,12 @@ impl<'a> Rules<'a> {
         for (listed, verdict) in versions.versions.iter().zip(unused) {
             let version = listed.version.as_str();
             let is_refused = match verdict {
-                Verdict::Free => false,
-                Verdict::Hidden { .. } => {
+                PolicyVerdict::Free => false,
+                PolicyVerdict::Hidden { .. } => {
                     let manifest = self.mirror.files.known(self.id, version)?;
                     manifest.is_none_or(|it| it.version != version)
                 }
-                Verdict::Denied { .. } => true,
+                PolicyVerdict::Denied { .. } => true,
             };
             refused.extend(is_refused.then_some(version));
         }

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_domain::{
-    Checksum, MirroredFacts, PublicAdvisory, PublicFacts, PublicFile, PublicPackage, PublicPolicy,
-    Verdict,
+    Checksum, MirroredFacts, PolicyVerdict, PublicAdvisory, PublicFacts, PublicFile, PublicPackage,
+    PublicPolicy,
 };
 use cratekeeper_formats::public::PublicVersions;
 
@@ -131,7 +131,7 @@ impl DocumentExtract {
         now_ms: u64,
     ) -> bool {
         facts.public.has_install_scripts = true;
-        !self.is_newest && matches!(policy.verdict(&facts, now_ms), Verdict::Denied { .. })
+        !self.is_newest && matches!(policy.verdict(&facts, now_ms), PolicyVerdict::Denied { .. })
     }
 
     pub(super) fn bytes(&self) -> usize {

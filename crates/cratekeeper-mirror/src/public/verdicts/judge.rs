@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use cratekeeper_domain::format::prerelease::is_preview;
 use cratekeeper_domain::limits::RELEASE_SPREAD_MS;
 use cratekeeper_domain::{
-    Effect, FetchedFile, Format, MirroredFacts, PublicFacts, PublicPolicy, ReportedVersion, Verdict,
+    Effect, FetchedFile, Format, MirroredFacts, PolicyVerdict, PublicFacts, PublicPolicy,
+    ReportedVersion,
 };
 use cratekeeper_formats::public::{Availability, ListedFile, PublicVersion, PublicVersions};
 
@@ -111,7 +112,7 @@ impl<'a> Judge<'a> {
         let license = facts.license.take();
         license.is_some_and(str::is_empty)
             && self.policy.needs_license(&facts, self.now_ms)
-            && !matches!(self.policy.verdict(&facts, self.now_ms), Verdict::Denied { .. })
+            && !matches!(self.policy.verdict(&facts, self.now_ms), PolicyVerdict::Denied { .. })
     }
 
     /// Fails if a rule refuses a file.
@@ -268,12 +269,14 @@ impl<'a> Judge<'a> {
     pub(super) fn refusal(&self, subject: &Subject<'a>) -> Option<Refusal<'a>> {
         let facts = &subject.facts;
         let (rule, until_ms, is_hidden) = match self.policy.verdict(facts, self.now_ms) {
-            Verdict::Free => return None,
-            Verdict::Hidden { rule, until_ms } => match self.policy.holding(facts, self.now_ms) {
-                Some((holding, end_ms)) => (holding.name.clone(), end_ms, true),
-                None => (rule, until_ms, true),
-            },
-            Verdict::Denied { rule, until_ms } => (rule, until_ms, false),
+            PolicyVerdict::Free => return None,
+            PolicyVerdict::Hidden { rule, until_ms } => {
+                match self.policy.holding(facts, self.now_ms) {
+                    Some((holding, end_ms)) => (holding.name.clone(), end_ms, true),
+                    None => (rule, until_ms, true),
+                }
+            }
+            PolicyVerdict::Denied { rule, until_ms } => (rule, until_ms, false),
         };
         Some(Refusal {
             id: &self.verdicts.id,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{PublicFile, PublicId, Verdict};
+use cratekeeper_domain::{PolicyVerdict, PublicFile, PublicId};
 use cratekeeper_formats::public::PublicVersions;
 
 use super::extracts::{DocumentExtract, HistoryExtract};
@@ -121,7 +121,7 @@ impl PublicMirror {
         }
 
         // A file in use is spared by rules that only hide its version.
-        if matches!(policy.verdict(&facts, now_ms), Verdict::Denied { .. }) {
+        if matches!(policy.verdict(&facts, now_ms), PolicyVerdict::Denied { .. }) {
             return None;
         }
         let end_ms = if note_watched(id, &policy, &facts, &self.measures, now_ms) {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use cratekeeper_domain::limits::{PROJECT_AGE_MS_MIN, RELEASE_LASTS_MS, RELEASE_PARTS_MAX};
-use cratekeeper_domain::{Format, PublicAdvisory, PublicId, Verdict};
+use cratekeeper_domain::{Format, PolicyVerdict, PublicAdvisory, PublicId};
 use cratekeeper_formats::public::{PublicVersion, PublicVersions};
 use futures::future::{BoxFuture, join_all};
 
@@ -177,7 +177,7 @@ impl<'a> Releases<'a> {
             return Ok(false);
         };
         let judged = self.judge(&fix, version, Relations::default())?;
-        let is_denied = matches!(judged.verdict, Verdict::Denied { .. });
+        let is_denied = matches!(judged.verdict, PolicyVerdict::Denied { .. });
         if judged.malicious || is_denied || !self.young(&fix.id, &fix.versions).contains(&version) {
             return Ok(false);
         }

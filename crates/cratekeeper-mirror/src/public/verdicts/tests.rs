@@ -147,7 +147,7 @@ fn a_young_version_is_deprecated_for_an_hour_before_it_is_free() {
     assert_eq!(package.standing("1.0.0", 23), (Availability::Free, None));
     let judged =
         package.verdicts.at(Some(&package.versions), NOW_MS + 22 * HOUR_MS).explain("1.0.0");
-    assert_eq!(judged.verdict, Verdict::Free);
+    assert_eq!(judged.verdict, PolicyVerdict::Free);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use cratekeeper_domain::TokenHash;
 use lru::LruCache;
 use tokio::time::Instant;
 
-use super::{Client, Verdict};
+use super::{Client, OldTokenStatus};
 
 const ACCEPTED_TIME: Duration = Duration::from_secs(3600);
 /// How long the node remembers a refusal, and counts the guesses of a client.
@@ -45,17 +45,17 @@ impl Memory {
         hash: TokenHash,
         client: Client,
         now: Instant,
-    ) -> Option<Verdict> {
+    ) -> Option<OldTokenStatus> {
         if self.refused.get(&hash).is_some_and(|end| now < *end) {
-            return Some(Verdict::Refused);
+            return Some(OldTokenStatus::Refused);
         }
         // This comes first, because an answer from memory also reveals that a guess is right.
         if !self.is_sender(hash, client) && !self.count_guess(hash, client, now) {
-            return Some(Verdict::TooMany);
+            return Some(OldTokenStatus::TooMany);
         }
         self.accepted.get(&hash).filter(|end| now < **end)?;
         self.add_sender(hash, client);
-        Some(Verdict::Accepted)
+        Some(OldTokenStatus::Accepted)
     }
 
     pub(super) fn note(
@@ -64,15 +64,15 @@ impl Memory {
         client: Client,
         is_valid: bool,
         now: Instant,
-    ) -> Verdict {
+    ) -> OldTokenStatus {
         if is_valid {
             self.accepted.put(hash, now + ACCEPTED_TIME);
             self.add_sender(hash, client);
-            return Verdict::Accepted;
+            return OldTokenStatus::Accepted;
         }
         self.accepted.pop(&hash);
         self.refused.put(hash, now + REFUSED_TIME);
-        Verdict::Refused
+        OldTokenStatus::Refused
     }
 
     /// Returns whether the client has sent this credential before, and it was not refused since.
@@ -117,7 +117,7 @@ mod tests {
         memory.note(hash(0), None, true, now);
         memory.note(hash(1), None, false, now);
         let mut after = |time| [0, 1].map(|it| memory.verdict(hash(it), None, now + time));
-        let (accepted, refused) = (Some(Verdict::Accepted), Some(Verdict::Refused));
+        let (accepted, refused) = (Some(OldTokenStatus::Accepted), Some(OldTokenStatus::Refused));
         assert_eq!(after(Duration::ZERO), [accepted, refused]);
         assert_eq!(after(REFUSED_TIME), [accepted, None]);
         assert_eq!(after(ACCEPTED_TIME), [None, None]);
@@ -131,7 +131,7 @@ mod tests {
             memory.note(hash(number), None, false, now);
         }
         assert_eq!(memory.refused.len(), ENTRIES_MAX.get());
-        assert_eq!(memory.verdict(hash(0), None, now), Some(Verdict::Accepted));
+        assert_eq!(memory.verdict(hash(0), None, now), Some(OldTokenStatus::Accepted));
     }
 
     #[test]
@@ -146,9 +146,9 @@ mod tests {
             }
         }
         let mut verdict = |number, client, time| memory.verdict(hash(number), client, time);
-        assert_eq!(verdict(0, guessing, now), Some(Verdict::TooMany));
-        assert_eq!(verdict(1, guessing, now), Some(Verdict::Accepted));
-        assert_eq!(verdict(1000, guessing, now), Some(Verdict::TooMany));
+        assert_eq!(verdict(0, guessing, now), Some(OldTokenStatus::TooMany));
+        assert_eq!(verdict(1, guessing, now), Some(OldTokenStatus::Accepted));
+        assert_eq!(verdict(1000, guessing, now), Some(OldTokenStatus::TooMany));
         assert_eq!(verdict(1000, other, now), None);
         assert_eq!(verdict(1000, guessing, now + REFUSED_TIME), None);
     }

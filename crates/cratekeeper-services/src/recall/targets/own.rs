@@ -12,13 +12,13 @@ use cratekeeper_formats::maven::folder_of;
 
 use super::{Target, Targets, meant_by};
 use crate::app::App;
-use crate::recall::Asker;
+use crate::recall::RecallScope;
 use crate::recall::question::VersionFilter;
 use crate::recall::releases::visit_releases;
 
 pub(super) fn find(
     app: &App,
-    asker: &Asker,
+    asker: &RecallScope,
     id: &PackageId,
     asked: &BTreeSet<VersionFilter>,
 ) -> Result<Vec<Target>, ReadError> {

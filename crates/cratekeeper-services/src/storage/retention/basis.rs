@@ -6,7 +6,7 @@ use std::sync::Arc;
 use cratekeeper_domain::limits::{DAY_MS, FORECAST_DAYS, NOTICE_DAYS, RESTORABLE_DAYS_MIN};
 use cratekeeper_domain::{Format, PackageId, RetentionRules, Storage, day_of, start_of_day};
 use cratekeeper_downloads::LastUses;
-use cratekeeper_formats::retention::{Fate, Unit, after_pauses, plan};
+use cratekeeper_formats::retention::{RetentionOutcome, Unit, after_pauses, plan};
 
 use super::dependencies::{Departure, NEVER};
 use super::inventory::Inventory;
@@ -104,7 +104,7 @@ impl Basis {
 
     /// A mark counts only if the release was due when it was marked. So a use or a changed rule cancels it, even if no run has seen that.
     fn deadline(&self, unit: &Unit, inventory: &Inventory, first_day: u32) -> Deadline {
-        let Fate::Goes { day, .. } = unit.fate else {
+        let RetentionOutcome::Goes { day, .. } = unit.fate else {
             return Deadline { day: NEVER, is_marked: false };
         };
         let (due_on, today) = (day.max(first_day), self.uses.today);

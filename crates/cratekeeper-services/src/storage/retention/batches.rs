@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::DueRelease;
 use cratekeeper_domain::limits::{RELEASE_TAGS_PER_COMMAND_MAX, RELEASES_PER_COMMAND_MAX};
-use cratekeeper_formats::retention::{Fate, ReleaseFacts, Unit};
+use cratekeeper_formats::retention::{ReleaseFacts, RetentionOutcome, Unit};
 
 /// The releases of one command, each with the space that it frees.
 pub(super) type Batch = Vec<(DueRelease, u64)>;
@@ -17,7 +17,7 @@ pub(super) fn batches(
     let mut commands: Vec<Batch> = Vec::new();
     let (mut left, mut tags) = (allowance, 0);
     for (unit, mut bytes) in units.iter().zip(freed_bytes) {
-        let Fate::Goes { rule, .. } = unit.fate else {
+        let RetentionOutcome::Goes { rule, .. } = unit.fate else {
             continue;
         };
         let Some(rest) = left.checked_sub(unit.releases.len()) else {
@@ -59,7 +59,7 @@ mod tests {
         let unit = |size: &usize| Unit {
             releases: vec![0; *size],
             used_on: 0,
-            fate: Fate::Goes { day: 0, rule: "a" },
+            fate: RetentionOutcome::Goes { day: 0, rule: "a" },
         };
         let units: Vec<Unit> = sizes.iter().map(unit).collect();
         let (commands, is_cut) = batches(

@@ -173,7 +173,7 @@ fn manifest_facts(image: &ImageInventory, tagged: &TaggedManifest) -> ReleaseFac
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_formats::retention::Fate;
+    use cratekeeper_formats::retention::RetentionOutcome;
 
     use super::*;
 
@@ -188,7 +188,7 @@ mod tests {
         let [first, second, third] = [0, 1, 2].map(|at| Unit {
             releases: vec![at],
             used_on: 0,
-            fate: Fate::Goes { day: 0, rule: "a" },
+            fate: RetentionOutcome::Goes { day: 0, rule: "a" },
         });
 
         assert_eq!(inventory.bytes(&[0, 1]), 1_110);

@@ -38,7 +38,7 @@ pub struct PlannedRelease {
     pub bytes: u64,
     /// Last day on which it was published, downloaded or restored.
     pub used_on: u32,
-    pub fate: Fate,
+    pub fate: PlannedOutcome,
     /// Whether it has a mark that still counts, as far as this node knows.
     pub is_marked: bool,
     /// Itself, and all that goes with it.
@@ -46,7 +46,7 @@ pub struct PlannedRelease {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Fate {
+pub enum PlannedOutcome {
     /// It is deleted, unless someone uses it before. The day is never in the past.
     Goes { day: u32, rule: String },
     /// The reason continues "stays, because it".
@@ -108,7 +108,7 @@ pub async fn scheduled_deletions(
     let Some(all) = plan(app, id, forecast).await? else { return Ok(None) };
     let mut scheduled = BTreeMap::new();
     for planned in all.into_iter().filter(|it| it.is_marked) {
-        if let Fate::Goes { day, rule } = planned.fate {
+        if let PlannedOutcome::Goes { day, rule } = planned.fate {
             scheduled.extend(planned.members.into_iter().map(|name| (name, (day, rule.clone()))));
         }
     }
@@ -148,14 +148,20 @@ fn releases(
     units.into_iter().map(describe).collect()
 }
 
-fn fate(by_rules: planner::Fate, day: u32, held_by: Option<Arc<Release>>) -> Fate {
+fn fate(
+    by_rules: planner::RetentionOutcome,
+    day: u32,
+    held_by: Option<Arc<Release>>,
+) -> PlannedOutcome {
     match (by_rules, held_by) {
-        (planner::Fate::Stays(reason), _) => Fate::Stays(reason.to_string()),
-        (planner::Fate::Goes { rule, .. }, _) if day < NEVER => {
-            Fate::Goes { day, rule: rule.to_owned() }
+        (planner::RetentionOutcome::Stays(reason), _) => PlannedOutcome::Stays(reason.to_string()),
+        (planner::RetentionOutcome::Goes { rule, .. }, _) if day < NEVER => {
+            PlannedOutcome::Goes { day, rule: rule.to_owned() }
         }
-        (_, Some(dependent)) => Fate::NeededBy(dependent),
-        (_, None) => Fate::Stays("may be needed by a version that cannot be read".to_owned()),
+        (_, Some(dependent)) => PlannedOutcome::NeededBy(dependent),
+        (_, None) => {
+            PlannedOutcome::Stays("may be needed by a version that cannot be read".to_owned())
+        }
     }
 }
 

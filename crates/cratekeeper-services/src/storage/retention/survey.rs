@@ -8,7 +8,7 @@ use cratekeeper_base::on_own_thread;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Format, PackageId, RetentionRules};
 use cratekeeper_downloads::{ExistingReleases, UseKey};
-use cratekeeper_formats::retention::{Fate, Unit};
+use cratekeeper_formats::retention::{RetentionOutcome, Unit};
 use tokio::task::yield_now;
 use tokio::time::Instant;
 
@@ -219,7 +219,7 @@ impl<'a> Pass<'a> {
         let (mut marked, mut proposals) = (0, Proposals::new());
         let is_image = id.format() == Format::Image;
         for ((unit, deadline), freed_bytes) in planned.into_iter().zip(freed) {
-            let Fate::Goes { rule: name, .. } = unit.fate else {
+            let RetentionOutcome::Goes { rule: name, .. } = unit.fate else {
                 continue;
             };
             let releases = unit.releases.len();

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use super::knowledge::TimedFact;
 use crate::format::Format;
-use crate::mirror::{Effect, MirroredFacts, PackagePolicy, PublicAdvisory, Rule, Verdict};
+use crate::mirror::{Effect, MirroredFacts, PackagePolicy, PolicyVerdict, PublicAdvisory, Rule};
 
 /// What a rule would have done about a version that turned out to be bad.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,13 +104,13 @@ impl<V: Display + PartialEq + ?Sized> FirstDownload<'_, V> {
         };
         let facts = MirroredFacts { removed: is_past(self.removed_ms), ..self.facts };
         match policy.verdict(&facts, at_ms) {
-            Verdict::Free => false,
+            PolicyVerdict::Free => false,
             // Only lists of npm have licenses. Others cannot hide a version because of its license before its first download.
-            Verdict::Hidden { .. } if self.format != Format::Npm => {
+            PolicyVerdict::Hidden { .. } if self.format != Format::Npm => {
                 let license = None;
-                policy.verdict(&MirroredFacts { license, ..facts }, at_ms) != Verdict::Free
+                policy.verdict(&MirroredFacts { license, ..facts }, at_ms) != PolicyVerdict::Free
             }
-            Verdict::Hidden { .. } | Verdict::Denied { .. } => true,
+            PolicyVerdict::Hidden { .. } | PolicyVerdict::Denied { .. } => true,
         }
     }
 }

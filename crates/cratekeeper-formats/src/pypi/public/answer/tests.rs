@@ -4,7 +4,7 @@ use cratekeeper_domain::{Checksum, Format};
 use insta::assert_snapshot;
 
 use super::*;
-use crate::public::{Availability, Integrity, PublicVersions, Standings};
+use crate::public::{Availability, AvailabilityMap, Integrity, PublicVersions};
 use crate::pypi::public::test_lists::{ODD_HTML, ODD_JSON, UPSTREAM, project};
 
 const WHEEL: &str = "acme_kit-1.0-py3-none-any.whl";
@@ -83,9 +83,9 @@ fn people_can_use_any_spelling_of_a_version() {
 #[test]
 fn the_latest_version_is_the_one_that_pip_chooses() {
     let versions = project(ODD_JSON).versions();
-    assert_eq!(versions.latest(Format::Pypi, &Standings::default()), Some("1.0"));
+    assert_eq!(versions.latest(Format::Pypi, &AvailabilityMap::default()), Some("1.0"));
     let hidden =
-        Standings::from_iter([("1.0".to_owned(), Availability::Deprecated(String::new()))]);
+        AvailabilityMap::from_iter([("1.0".to_owned(), Availability::Deprecated(String::new()))]);
     assert_eq!(versions.latest(Format::Pypi, &hidden), Some("0.1rc1"));
 }
 

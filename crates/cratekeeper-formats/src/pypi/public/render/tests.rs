@@ -8,7 +8,7 @@ use crate::pypi::public::test_lists::{ODD_JSON, list, project};
 const URL: &str = "https://crates.example.com/registry";
 const WHEEL: &str = "acme_kit-1.0-py3-none-any.whl";
 
-fn as_json(project: &Project, standings: &Standings) -> Value {
+fn as_json(project: &Project, standings: &AvailabilityMap) -> Value {
     serde_json::from_slice(&render(project, standings, Form::Json, Links::Relative, URL)).unwrap()
 }
 
@@ -19,7 +19,7 @@ fn of_files(page: &Value, field: &str) -> Value {
 
 #[test]
 fn a_file_differs_only_in_its_url() {
-    let page = as_json(&project(ODD_JSON), &Standings::default());
+    let page = as_json(&project(ODD_JSON), &AvailabilityMap::default());
     let expected = json!({
         "filename": WHEEL,
         "url": format!("../../files/acme-kit/{WHEEL}"),
@@ -44,14 +44,14 @@ fn a_file_differs_only_in_its_url() {
 fn only_a_list_with_all_sizes_promises_them() {
     let complete = list(None, &[(WHEEL, None)]).to_string();
     for (text, version) in [(&*complete, "1.4"), (ODD_JSON, "1.0")] {
-        let page = as_json(&project(text), &Standings::default());
+        let page = as_json(&project(text), &AvailabilityMap::default());
         assert_eq!(page["meta"]["api-version"], version);
     }
 }
 
 #[test]
 fn refused_and_hidden_versions_look_yanked() {
-    let standings = Standings::from_iter([
+    let standings = AvailabilityMap::from_iter([
         ("0.2".to_owned(), Availability::Restricted("old".to_owned())),
         ("1.0".to_owned(), Availability::Deprecated("young".to_owned())),
         ("2.0+cpu".to_owned(), Availability::Restricted("malware.".to_owned())),
@@ -65,7 +65,7 @@ fn refused_and_hidden_versions_look_yanked() {
 fn a_refused_file_of_an_allowed_version_is_left_out() {
     let source = "acme_kit-1.0.tar.gz";
     let listed = project(&list(None, &[(source, Some(1)), (WHEEL, Some(9))]).to_string());
-    let mut standings = Standings::default();
+    let mut standings = AvailabilityMap::default();
     let refused = Availability::Restricted("young".to_owned());
     standings.files.insert(WHEEL.to_owned(), refused.clone());
     assert_eq!(of_files(&as_json(&listed, &standings), "filename"), json!([source]));
@@ -75,7 +75,8 @@ fn a_refused_file_of_an_allowed_version_is_left_out() {
 
 #[test]
 fn texts_of_the_upstream_stay_text_in_html() {
-    let page = render(&project(ODD_JSON), &Standings::default(), Form::Html, Links::Rooted, URL);
+    let page =
+        render(&project(ODD_JSON), &AvailabilityMap::default(), Form::Html, Links::Rooted, URL);
     let html = String::from_utf8(page).unwrap();
     for part in [
         r#"<meta name="pypi:project-status-reason" content="Use &lt;new&gt;">"#,

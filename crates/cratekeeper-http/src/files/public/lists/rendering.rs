@@ -8,7 +8,9 @@ use bytes::Bytes;
 use cratekeeper_api::mirrored::denied_target;
 use cratekeeper_domain::{Checksum, Format, shown};
 use cratekeeper_formats::npm::public::{render, render_tags, render_version};
-use cratekeeper_formats::public::{Algorithm, Availability, Inventory, PublicDocument, Standings};
+use cratekeeper_formats::public::{
+    Algorithm, Availability, AvailabilityMap, Inventory, PublicDocument,
+};
 use cratekeeper_formats::{gem, pypi};
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::Document;
@@ -170,7 +172,7 @@ impl Lists {
 fn withheld(
     verdicts: &PublicVerdicts,
     document: &Document,
-    standings: &Standings,
+    standings: &AvailabilityMap,
     now_ms: u64,
 ) -> Vec<RefusedVersion> {
     let all = document.versions.versions.iter().rev();
@@ -198,7 +200,7 @@ impl Key {
 fn content(
     key: &Key,
     document: &Document,
-    standings: &Standings,
+    standings: &AvailabilityMap,
     is_offline: bool,
 ) -> Result<Result<CompressedList, MirrorFailure>, ApiError> {
     let list = |inventory: &Inventory| {
@@ -244,7 +246,12 @@ fn content(
 }
 
 /// Explains why a client cannot get a version, or the one that a tag names.
-fn no_version(key: &Key, document: &Document, standings: &Standings, text: &str) -> MirrorFailure {
+fn no_version(
+    key: &Key,
+    document: &Document,
+    standings: &AvailabilityMap,
+    text: &str,
+) -> MirrorFailure {
     let tagged = document.versions.tags.get(text);
     let version = tagged.map_or(text, String::as_str);
     let what = format!("{} {}", key.id.name(), shown(version));

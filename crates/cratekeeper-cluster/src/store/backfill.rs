@@ -18,7 +18,7 @@ type Projection =
     fn(&mut StagedWrites<'_>, &StreamId, &Event, &Origin<'_>) -> Result<(), StorageError>;
 
 /// One kind of such rows.
-pub(crate) struct Follower {
+pub(crate) struct BackfilledProjection {
     /// What the rows are about.
     pub(crate) name: &'static str,
     /// Key of the sequence of the newest event that the rows include.
@@ -27,9 +27,9 @@ pub(crate) struct Follower {
     pub(super) project: Projection,
 }
 
-impl Follower {
+impl BackfilledProjection {
     /// Adds one event to the rows. Does nothing while an earlier event is missing, because `catch_up` then adds this one, too.
-    pub(super) fn follow(
+    pub(super) fn add_event(
         &self,
         staged: &mut StagedWrites<'_>,
         stream: &StreamId,
@@ -64,7 +64,7 @@ impl Follower {
 
         for record in records(database, after, newest, bytes)? {
             let next = recorded(&record)?;
-            self.follow(&mut staged, &next.stream, &next.event, &Origin::from(&next))?;
+            self.add_event(&mut staged, &next.stream, &next.event, &Origin::from(&next))?;
         }
         staged.write()?;
         Ok(true)
