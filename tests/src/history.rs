@@ -54,5 +54,5 @@ pub use last::{Final, LastFile, LastNode};
 pub use record::{Actor, Call, Fault, History, Operation, Outcome, Reply, canonical};
 pub use recorder::{Pending, Process, Recorder};
 pub use traffic::{Plan, PlanSpec, Traffic, TrafficSpec, Worker, prepare, scaled, work};
-pub use verdict::Verdict;
+pub use verdict::HistoryReport;
 pub use witness::{Promises, witness};

@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_leader_without_a_quorum_lets_leases_expire() {
+    async fn a_leader_without_a_quorum_withholds_heartbeats() {
         let delays = Delays::default();
         advance(10 * SECOND).await;
 

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 /// A kind of problem. Each is reported and resolved separately.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum StoreFault {
+pub enum StoreProblemKind {
     /// The other nodes use another store, so they would not find what this node stores.
     NotShared,
     /// The last write failed.
@@ -22,23 +22,23 @@ pub enum StoreFault {
     Unsupported,
 }
 
-impl StoreFault {
+impl StoreProblemKind {
     fn prevents_writes(self) -> bool {
-        matches!(self, StoreFault::NotShared | StoreFault::NotWritable)
+        matches!(self, StoreProblemKind::NotShared | StoreProblemKind::NotWritable)
     }
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Condition {
     /// The current problems, each with a message for the operator.
-    troubles: watch::Sender<BTreeMap<StoreFault, String>>,
+    troubles: watch::Sender<BTreeMap<StoreProblemKind, String>>,
     /// Free space that writes leave on a volume.
     pub(crate) reserve_bytes: AtomicU64,
 }
 
 impl Condition {
     /// Replaces the problem of this kind. `None` resolves it. Returns whether anything has changed.
-    pub(crate) fn note(&self, trouble: StoreFault, message: Option<String>) -> bool {
+    pub(crate) fn note(&self, trouble: StoreProblemKind, message: Option<String>) -> bool {
         self.troubles.send_if_modified(|troubles| {
             let before = match &message {
                 Some(message) => troubles.insert(trouble, message.clone()),
@@ -48,14 +48,14 @@ impl Condition {
         })
     }
 
-    pub(crate) fn get(&self, trouble: StoreFault) -> Option<String> {
+    pub(crate) fn get(&self, trouble: StoreProblemKind) -> Option<String> {
         self.troubles.borrow().get(&trouble).cloned()
     }
 
     /// Waits until the problem of this kind is resolved. After `patience`, returns its message.
     pub(crate) async fn wait_resolved(
         &self,
-        trouble: StoreFault,
+        trouble: StoreProblemKind,
         patience: Duration,
     ) -> Result<(), String> {
         let mut troubles = self.troubles.subscribe();
@@ -88,15 +88,15 @@ mod tests {
     #[test]
     fn only_some_problems_prevent_writes() {
         let condition = Condition::default();
-        assert!(condition.note(StoreFault::Incomplete, Some("one is missing".to_owned())));
+        assert!(condition.note(StoreProblemKind::Incomplete, Some("one is missing".to_owned())));
         assert_eq!(condition.prevents_writes(), None);
-        assert!(condition.note(StoreFault::NotWritable, Some("full".to_owned())));
-        assert!(!condition.note(StoreFault::NotWritable, Some("full".to_owned())));
+        assert!(condition.note(StoreProblemKind::NotWritable, Some("full".to_owned())));
+        assert!(!condition.note(StoreProblemKind::NotWritable, Some("full".to_owned())));
         assert_eq!(condition.prevents_writes().as_deref(), Some("full"));
         let all = condition.describe();
         assert_eq!(all.as_deref(), Some("full; one is missing"));
-        assert!(condition.note(StoreFault::NotWritable, None));
-        assert!(condition.note(StoreFault::Incomplete, None));
+        assert!(condition.note(StoreProblemKind::NotWritable, None));
+        assert!(condition.note(StoreProblemKind::Incomplete, None));
         assert_eq!(condition.describe(), None);
     }
 }

@@ -20,7 +20,7 @@ use crate::disk::reading::TURN_BYTES;
 use crate::layout::CLAIM;
 use crate::leftovers::{LEFTOVER_AGE, UNFINISHED};
 use crate::verified::CHUNK_BYTES;
-use crate::{Download, Source, Store, StoreError, StoreFault};
+use crate::{Download, Source, Store, StoreError, StoreProblemKind};
 
 async fn new_store() -> (TempDir, Store) {
     let directory = TempDir::new().unwrap();
@@ -225,7 +225,7 @@ async fn a_store_that_is_not_shared_accepts_no_tarballs() {
     let (directory, store) = new_store().await;
     put(&directory, &store, b"before").await;
     let why = "node 1 uses another store".to_owned();
-    assert!(store.note(StoreFault::NotShared, Some(why.clone())));
+    assert!(store.note(StoreProblemKind::NotShared, Some(why.clone())));
     let refused = store.must_be_shared(Duration::ZERO).await;
     assert!(matches!(refused, Err(StoreError::NotShared(it)) if it == why));
     assert_eq!(store.why_not_writable(), Some(why));
@@ -235,12 +235,12 @@ async fn a_store_that_is_not_shared_accepts_no_tarballs() {
 async fn uploads_wait_until_the_store_is_compared() {
     let (directory, store) = new_store().await;
     put(&directory, &store, b"before").await;
-    store.note(StoreFault::NotShared, Some("not compared yet".to_owned()));
+    store.note(StoreProblemKind::NotShared, Some("not compared yet".to_owned()));
     let file = upload(&directory, b"early");
     let checksum = Checksum::of(b"early");
     let mut early = pin!(store.put(&checksum, &file, 5));
     assert!(poll!(early.as_mut()).is_pending());
-    store.note(StoreFault::NotShared, None);
+    store.note(StoreProblemKind::NotShared, None);
     early.await.unwrap();
     assert_eq!(store.troubles(), None);
 }
@@ -249,7 +249,7 @@ async fn uploads_wait_until_the_store_is_compared() {
 async fn a_restore_uses_a_store_that_was_not_compared() {
     let (directory, store) = new_store().await;
     put(&directory, &store, b"before").await;
-    store.note(StoreFault::NotShared, Some("not compared yet".to_owned()));
+    store.note(StoreProblemKind::NotShared, Some("not compared yet".to_owned()));
     let checksum = put(&directory, &store.for_restore(), b"restored").await;
     assert_eq!(read(&store, &checksum).await.unwrap(), b"restored");
     assert!(store.why_not_writable().is_some());

@@ -7,7 +7,7 @@ use cratekeeper_base::with_causes;
 use futures::future::BoxFuture;
 use tokio::time::timeout;
 
-use crate::condition::StoreFault;
+use crate::condition::StoreProblemKind;
 use crate::error::StoreError;
 use crate::store::Store;
 
@@ -48,7 +48,7 @@ impl Store {
                 Ok(written) => written,
                 Err(_) => {
                     let problem = format!("writes to {} hang. Check its server", self.describe());
-                    self.note(StoreFault::NotWritable, Some(problem));
+                    self.note(StoreProblemKind::NotWritable, Some(problem));
                     // Another test would only block another thread.
                     writing.await
                 }
@@ -77,22 +77,22 @@ impl Store {
                 }
             }
 
-            match (&problem, self.has(StoreFault::Unsupported)) {
+            match (&problem, self.has(StoreProblemKind::Unsupported)) {
                 (Some(problem), false) => tracing::error!("{problem}"),
                 (None, true) => tracing::info!("the bucket supports all operations again"),
                 _ => {}
             }
-            self.note(StoreFault::Unsupported, problem);
-            !self.has(StoreFault::Unsupported)
+            self.note(StoreProblemKind::Unsupported, problem);
+            !self.has(StoreProblemKind::Unsupported)
         })
     }
 
     /// Records a problem of this store for operators, or that it is resolved. Returns whether that is news.
-    pub fn note(&self, trouble: StoreFault, message: Option<String>) -> bool {
+    pub fn note(&self, trouble: StoreProblemKind, message: Option<String>) -> bool {
         self.condition().note(trouble, message)
     }
 
-    pub fn has(&self, trouble: StoreFault) -> bool {
+    pub fn has(&self, trouble: StoreProblemKind) -> bool {
         self.condition().get(trouble).is_some()
     }
 
@@ -107,7 +107,7 @@ impl Store {
     }
 
     pub(crate) async fn must_be_shared(&self, patience: Duration) -> Result<(), StoreError> {
-        let shared = self.condition().wait_resolved(StoreFault::NotShared, patience);
+        let shared = self.condition().wait_resolved(StoreProblemKind::NotShared, patience);
         shared.await.map_err(StoreError::NotShared)
     }
 
@@ -115,7 +115,7 @@ impl Store {
     pub(crate) fn note_write(&self, written: &Result<(), StoreError>) {
         match written {
             Ok(()) => {
-                self.note(StoreFault::NotWritable, None);
+                self.note(StoreProblemKind::NotWritable, None);
             }
             Err(error) => self.note_failure(error),
         }
@@ -124,7 +124,7 @@ impl Store {
     pub(crate) fn note_failure(&self, error: &StoreError) {
         // After other errors, the upload was wrong, not the store, or nothing was written.
         if matches!(error, StoreError::Unavailable(_)) {
-            self.note(StoreFault::NotWritable, Some(with_causes(&error)));
+            self.note(StoreProblemKind::NotWritable, Some(with_causes(&error)));
         }
     }
 }

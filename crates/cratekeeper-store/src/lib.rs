@@ -48,7 +48,7 @@ mod verified;
 
 pub use bucket::options::S3Options;
 pub use cache::DiskCache;
-pub use condition::StoreFault;
+pub use condition::StoreProblemKind;
 pub use entry::{Entry, ListedEntry, Stamp};
 pub use error::{Item, StoreError};
 pub use files::Download;

@@ -18,7 +18,7 @@ use tempfile::TempDir;
 use crate::faulty_s3::{Call, Fault, FaultyS3};
 use crate::layout::{LISTED_MAX, name_of};
 use crate::s3::parts::PART_BYTES;
-use crate::{Item, Store, StoreError, StoreFault};
+use crate::{Item, Store, StoreError, StoreProblemKind};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -285,7 +285,7 @@ async fn a_store_that_is_not_ours_accepts_and_deletes_no_objects() {
         let mut writer = tested.store.write_object(&tested.uploads()).await.unwrap();
         writer.write(bytes.clone()).await.unwrap();
         let why = "node 1 uses another store".to_owned();
-        tested.store.note(StoreFault::NotShared, Some(why));
+        tested.store.note(StoreProblemKind::NotShared, Some(why));
         for refused in [
             writer.finish(None).await.map(drop),
             tested.upload(&bytes).await.map(drop),
@@ -322,14 +322,14 @@ async fn an_unmounted_share_never_means_a_missing_object() {
     ] {
         assert!(matches!(failed, Err(StoreError::Unavailable(_))));
     }
-    assert!(tested.store.has(StoreFault::NotWritable));
+    assert!(tested.store.has(StoreProblemKind::NotWritable));
     let files = fs::read_dir(&tested.root).unwrap();
     assert_eq!(files.count(), 0, "nothing is written to the mount point");
     fs::remove_dir(&tested.root).unwrap();
     fs::rename(&aside, &tested.root).unwrap();
     assert_eq!(tested.all().await, [object]);
     tested.upload(&bytes).await.unwrap();
-    assert!(!tested.store.has(StoreFault::NotWritable));
+    assert!(!tested.store.has(StoreProblemKind::NotWritable));
 }
 
 #[tokio::test(start_paused = true)]
@@ -393,7 +393,7 @@ async fn a_failed_upload_to_s3_leaves_no_half_object() {
             (0..3).for_each(|_| s3.fail(call, fault.clone()));
             let failed = tested.upload(&bytes).await;
             assert!(matches!(failed, Err(StoreError::Unavailable(_))));
-            assert!(tested.store.has(StoreFault::NotWritable));
+            assert!(tested.store.has(StoreProblemKind::NotWritable));
             s3.spared();
             assert_eq!(tested.unfinished().await, 0, "{call:?} {fault:?}");
             assert!(tested.all().await.is_empty());
@@ -401,7 +401,7 @@ async fn a_failed_upload_to_s3_leaves_no_half_object() {
     }
     let object = tested.upload(&bytes).await.unwrap();
     assert!(tested.read(&object, &bytes).await.unwrap() == bytes);
-    assert!(!tested.store.has(StoreFault::NotWritable));
+    assert!(!tested.store.has(StoreProblemKind::NotWritable));
 }
 
 #[tokio::test(start_paused = true)]

@@ -19,7 +19,7 @@ use todc_utils::linearizability::history::{Action, History as Actions};
 use self::krate::{Ask, Budget, CallResult, CrateCall, KrateModel, Versions};
 use super::last::Final;
 use super::record::{Call, History, Operation, Outcome, canonical, unique};
-use super::verdict::Verdict;
+use super::verdict::HistoryReport;
 
 /// Maximum number of operations on a crate. The search is exponential in the worst case; traffic stays far below this.
 const OPERATIONS_MAX: usize = 600;
@@ -32,8 +32,8 @@ struct Checked {
 }
 
 /// Checks each crate separately. A crate whose search takes more than `steps` steps is undecided.
-pub fn black_box(history: &History, last: &Final, steps: u64) -> Verdict {
-    let mut verdict = Verdict::default();
+pub fn black_box(history: &History, last: &Final, steps: u64) -> HistoryReport {
+    let mut verdict = HistoryReport::default();
     let mut krates: BTreeMap<String, Vec<&Operation>> = BTreeMap::new();
     for operation in history.operations.iter().filter(|one| one.call.mutates()) {
         if let Some(krate) = operation.call.krate() {

@@ -5,7 +5,7 @@ use super::journal::{read_journal, write_journal};
 use super::last::Final;
 use super::record::{Call, History, Outcome, Reply};
 use super::reference::{Story, actor};
-use super::verdict::Verdict;
+use super::verdict::HistoryReport;
 
 const STEPS: u64 = 100_000;
 
@@ -21,7 +21,7 @@ fn story() -> Story {
     story
 }
 
-fn check(change: impl FnOnce(&mut History, &mut Final)) -> Verdict {
+fn check(change: impl FnOnce(&mut History, &mut Final)) -> HistoryReport {
     let story = story();
     let (mut history, mut last) = (story.history, story.registry.last());
     change(&mut history, &mut last);
@@ -33,7 +33,7 @@ fn refused(status: u16) -> Outcome {
 }
 
 #[track_caller]
-fn assert_impossible(verdict: &Verdict) {
+fn assert_impossible(verdict: &HistoryReport) {
     let found = &verdict.violations[..];
     assert!(
         matches!(found, [one] if one.contains("explains the responses to clients")),

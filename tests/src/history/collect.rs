@@ -9,7 +9,7 @@ use super::judge::assert_sound_in;
 use super::last::{Final, LastFile};
 use super::record::{History, canonical};
 use super::traffic::kinds;
-use super::verdict::Verdict;
+use super::verdict::HistoryReport;
 use super::witness::Promises;
 use crate::client::{Client, index_path};
 use crate::cluster::Cluster;
@@ -65,7 +65,7 @@ pub fn assert_sound(
     history: &History,
     last: &Final,
     promises: Promises,
-) -> Verdict {
+) -> HistoryReport {
     let verdict = assert_sound_in(scratch.path(), history, last, promises);
     figure(&format!("operations checked, {what}"), verdict.operations());
     figure(&format!("operations by kind, {what}"), kinds(&verdict.checked));

@@ -6,7 +6,7 @@ use super::black_box::black_box;
 use super::journal::write_journal;
 use super::last::Final;
 use super::record::History;
-use super::verdict::Verdict;
+use super::verdict::HistoryReport;
 use super::witness::{Promises, witness};
 
 /// Maximum number of steps of the black-box checker for each crate, which take a few seconds. A search that succeeds needs some
@@ -14,7 +14,7 @@ use super::witness::{Promises, witness};
 const SEARCH_STEPS: u64 = 200_000;
 
 /// Runs the witness checker and the black-box checker.
-pub fn judge(history: &History, last: &Final, promises: Promises) -> Verdict {
+pub fn judge(history: &History, last: &Final, promises: Promises) -> HistoryReport {
     let mut verdict = witness(history, last, promises);
     verdict.merge(black_box(history, last, SEARCH_STEPS));
     verdict
@@ -27,7 +27,7 @@ pub fn assert_sound_in(
     history: &History,
     last: &Final,
     promises: Promises,
-) -> Verdict {
+) -> HistoryReport {
     // Save the history before checking it: if a checker never finishes, the history would be lost.
     let path = directory.join("history.jsonl");
     let kept = match write_journal(&path, history, last) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 /// The result. It is sound only if there are no violations and nothing is undecided.
 #[derive(Debug, Clone, Default)]
-pub struct Verdict {
+pub struct HistoryReport {
     /// Operations whose outcome was compared with the history, by kind.
     pub checked: BTreeMap<&'static str, usize>,
     /// Operations whose outcome the client never learned.
@@ -24,7 +24,7 @@ pub struct Verdict {
 /// Number of violations to print. More would hide the first ones.
 const VIOLATIONS_SHOWN: usize = 30;
 
-impl Verdict {
+impl HistoryReport {
     pub fn is_sound(&self) -> bool {
         self.violations.is_empty() && self.undecided.is_empty()
     }
@@ -38,7 +38,7 @@ impl Verdict {
         self.violations.push(sentence);
     }
 
-    pub(crate) fn merge(&mut self, other: Verdict) {
+    pub(crate) fn merge(&mut self, other: HistoryReport) {
         self.linearizable_crates += other.linearizable_crates;
         self.violations.extend(other.violations);
         self.undecided.extend(other.undecided);

@@ -23,7 +23,7 @@ mod spans;
 
 use super::last::Final;
 use super::record::History;
-use super::verdict::Verdict;
+use super::verdict::HistoryReport;
 
 /// Guarantees of the registry beyond those that are always checked.
 #[derive(Debug, Clone, Copy)]
@@ -42,8 +42,8 @@ impl Promises {
 }
 
 /// Checks every operation against the final history.
-pub fn witness(history: &History, last: &Final, promises: Promises) -> Verdict {
-    let mut verdict = Verdict::default();
+pub fn witness(history: &History, last: &Final, promises: Promises) -> HistoryReport {
+    let mut verdict = HistoryReport::default();
     let log = log::Log::read(last, &mut verdict);
     if log.events.len() == last.events.len() {
         let mut order = order::Order::new(history, last, &log, promises, &mut verdict);

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::last::Final;
 use super::record::{Call, History, Outcome, Reply};
 use super::reference::{Story, actor, time, token_of};
-use super::verdict::Verdict;
+use super::verdict::HistoryReport;
 use super::witness::{Promises, witness};
 
 /// A correct history: alice creates `acme` and adds bob as an owner, both write, and there are reads.
@@ -46,7 +46,7 @@ fn good() -> Story {
 }
 
 /// The checker's verdict on a history after `change`.
-fn check(story: Story, change: impl FnOnce(&mut History, &mut Final)) -> Verdict {
+fn check(story: Story, change: impl FnOnce(&mut History, &mut Final)) -> HistoryReport {
     check_with(story, Promises::ALWAYS, change)
 }
 
@@ -54,14 +54,14 @@ fn check_with(
     story: Story,
     promises: Promises,
     change: impl FnOnce(&mut History, &mut Final),
-) -> Verdict {
+) -> HistoryReport {
     let (mut history, mut last) = (story.history, story.registry.last());
     change(&mut history, &mut last);
     witness(&history, &last, promises)
 }
 
 #[track_caller]
-fn assert_reports(verdict: &Verdict, phrase: &str) {
+fn assert_reports(verdict: &HistoryReport, phrase: &str) {
     let found = verdict.violations.iter().any(|one| one.contains(phrase));
     assert!(found, "no violation contains `{phrase}`: {:#?}", verdict.violations);
 }

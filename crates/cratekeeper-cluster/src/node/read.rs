@@ -131,7 +131,7 @@ impl Node {
         let began = Instant::now();
         let mut until = deadline;
         while Instant::now() < until {
-            // The leader may change during a request.
+            // The leader may change during a request for a read index.
             let next = Instant::now() + READ_INDEX_TIMEOUT;
             if self.host.lease.wait_read_index(until.min(next)).await {
                 return Ok(());

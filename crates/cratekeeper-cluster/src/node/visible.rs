@@ -77,7 +77,7 @@ impl JoinedNode {
             self.peers.grant_lease(node);
         }
         let index = self.read_index(confirmation, Some(LEADER_APPLY_TIMEOUT), deadline).await?;
-        // The lease may have expired in the meantime.
+        // The node may have become late in the meantime.
         let has_lease = self.peers.renews_lease(node, term);
         Ok(ReadIndex { index, has_lease })
     }

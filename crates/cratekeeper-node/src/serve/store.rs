@@ -7,7 +7,7 @@ use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{
     CheckFuture, HistoryHead, Records, StoreCheck, StoreOwner, StoreOwnership, StoreProblem,
 };
-use cratekeeper_store::{RecordStore, RecordStoreError, Store, StoreError, StoreFault};
+use cratekeeper_store::{RecordStore, RecordStoreError, Store, StoreError, StoreProblemKind};
 
 use super::in_use::must_be_unused;
 
@@ -121,7 +121,7 @@ impl StoreOwnership for TarballStore {
 
     /// For a running node: forbids uploads while the other nodes use another store.
     fn restrict(&self, reason: Option<String>) {
-        self.0.note(StoreFault::NotShared, reason);
+        self.0.note(StoreProblemKind::NotShared, reason);
     }
 }
 

@@ -9,7 +9,7 @@ use cratekeeper_api::{CheckedTarballs, MissingTarball};
 use cratekeeper_backup::check_events;
 use cratekeeper_cluster::{Cluster, HistoryHead};
 use cratekeeper_domain::Feature;
-use cratekeeper_store::{Store, StoreFault};
+use cratekeeper_store::{Store, StoreProblemKind};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
@@ -74,7 +74,7 @@ async fn watch_claim(cluster: &Cluster, store: &Store) {
         let Ok(taken) = why_taken(store, &here).await else {
             continue;
         };
-        if store.note(StoreFault::Taken, taken.clone()) {
+        if store.note(StoreProblemKind::Taken, taken.clone()) {
             match taken {
                 Some(problem) => tracing::error!("{problem}"),
                 None => tracing::info!("the tarball store belongs to this cluster again"),
@@ -92,7 +92,7 @@ async fn watch_writes(cluster: &Cluster, store: &Store) {
         sleep(WRITE_INTERVAL).await;
 
         let is_due = store.is_directory() && tick.is_multiple_of(DIRECTORY_EVERY_TICKS);
-        if store.has(StoreFault::NotWritable) || (is_due && cluster.readiness().ready) {
+        if store.has(StoreProblemKind::NotWritable) || (is_due && cluster.readiness().ready) {
             store.test_write().await;
         }
     }
@@ -263,7 +263,7 @@ fn report(store: &Store, gaps: &VecDeque<Gap>) {
             named.join("; ")
         )
     });
-    if store.note(StoreFault::Incomplete, problem.clone()) {
+    if store.note(StoreProblemKind::Incomplete, problem.clone()) {
         match problem {
             Some(problem) => tracing::error!("{problem}"),
             None => tracing::info!("the store has the missing package files again"),

@@ -6,7 +6,7 @@ use cratekeeper_domain::{ImageName, RecordedEvent, StreamId};
 
 use super::super::events::read_event;
 use super::super::last::Final;
-use super::super::verdict::Verdict;
+use super::super::verdict::HistoryReport;
 use super::access::AccessLog;
 use super::accounts::Accounts;
 use super::images::Images;
@@ -29,7 +29,7 @@ pub(super) struct Log {
 impl Log {
     /// Reads the history. It must be dense and in order. Each event must be possible after those before it, and its author must
     /// have had permission. Everything else is a violation.
-    pub(super) fn read(last: &Final, verdict: &mut Verdict) -> Log {
+    pub(super) fn read(last: &Final, verdict: &mut HistoryReport) -> Log {
         let mut log = Log::default();
         log.accounts.access = AccessLog::of(&last.events);
         let mut positions: BTreeMap<String, u64> = BTreeMap::new();
@@ -72,7 +72,7 @@ impl Log {
         log
     }
 
-    fn fold(&mut self, recorded: &RecordedEvent, verdict: &mut Verdict) {
+    fn fold(&mut self, recorded: &RecordedEvent, verdict: &mut HistoryReport) {
         let checks = match &recorded.stream {
             StreamId::Crate(name) => {
                 let krate = self.krates.entry(name.as_str().to_owned()).or_default();

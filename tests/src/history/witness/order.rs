@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use super::super::last::Final;
 use super::super::record::{Call, History, Operation, Outcome};
-use super::super::verdict::Verdict;
+use super::super::verdict::HistoryReport;
 use super::Promises;
 use super::effects::{Fit, Wishes, fulfils, together, wish};
 use super::log::Log;
@@ -16,7 +16,7 @@ pub(super) struct Order<'a> {
     last: &'a Final,
     log: &'a Log,
     promises: Promises,
-    verdict: &'a mut Verdict,
+    verdict: &'a mut HistoryReport,
     wishes: Wishes,
     seen: KnownEtags,
     /// For each operation: the position it got, and the position that it must not precede.
@@ -45,7 +45,7 @@ impl<'a> Order<'a> {
         last: &'a Final,
         log: &'a Log,
         promises: Promises,
-        verdict: &'a mut Verdict,
+        verdict: &'a mut HistoryReport,
     ) -> Order<'a> {
         let mut revoked_ns: HashMap<&str, u64> = HashMap::new();
         for operation in &history.operations {

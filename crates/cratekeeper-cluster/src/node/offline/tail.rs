@@ -12,6 +12,7 @@ use openraft::EntryPayload;
 use prost::Message;
 
 use super::states::States;
+use crate::log_index::LogIndex;
 use crate::raft::log_copy::LogCopy;
 use crate::raft_types::{Entry, LogId};
 use crate::store::{
@@ -35,7 +36,7 @@ pub(super) struct Tail {
 #[derive(Clone, Copy)]
 struct Start {
     sequence: u64,
-    index: u64,
+    index: LogIndex,
     previous: Option<LogId>,
 }
 
@@ -43,7 +44,7 @@ struct Start {
 pub(super) fn read_tail(states: &States, intact: u64, log: &LogCopy, scratch: &Path) -> Tail {
     let Some(start) = find_start(states, intact, log) else { return Tail::default() };
     let mut tail = Tail { reached: start.previous, ..Tail::default() };
-    if log.entry(start.index).is_none() {
+    if log.entry(start.index.0).is_none() {
         return tail;
     }
 
@@ -73,14 +74,15 @@ pub(super) fn read_tail(states: &States, intact: u64, log: &LogCopy, scratch: &P
 /// loss of its newest tables, it can be ahead of the events.
 fn find_start(states: &States, intact: u64, log: &LogCopy) -> Option<Start> {
     if intact == 0 {
-        return Some(Start { sequence: 0, index: 0, previous: None });
+        return Some(Start { sequence: 0, index: LogIndex(0), previous: None });
     }
     let record = pb::Record::decode(states.record(intact).ok()?).ok()?;
     let Some(applied) = states.ending_at(intact).filter_map(|state| state.applied).max() else {
         return (0..=log.last?.index).rev().find_map(|index| start_in(&log.entry(index)?, &record));
     };
 
-    let mut start = Start { sequence: intact, index: applied.index + 1, previous: Some(applied) };
+    let mut start =
+        Start { sequence: intact, index: LogIndex(applied.index + 1), previous: Some(applied) };
     // Right after the installation of a snapshot, the log can still have entries that were never committed.
     if log.entry(applied.index).is_none_or(|entry| entry.log_id != applied) {
         return Some(start);
@@ -89,7 +91,7 @@ fn find_start(states: &States, intact: u64, log: &LogCopy) -> Option<Start> {
         if let Some(found) = start_in(&entry, &record) {
             return Some(found);
         }
-        start = Start { sequence: intact, index: entry.log_id.index, previous: None };
+        start = Start { sequence: intact, index: LogIndex(entry.log_id.index), previous: None };
     }
     Some(start)
 }
@@ -110,10 +112,14 @@ fn start_in(entry: &Entry, record: &pb::Record) -> Option<Start> {
 
     let id = entry.log_id;
     if stored == proposed.events.len() {
-        return Some(Start { sequence: record.sequence, index: id.index + 1, previous: Some(id) });
+        return Some(Start {
+            sequence: record.sequence,
+            index: LogIndex(id.index + 1),
+            previous: Some(id),
+        });
     }
     let sequence = record.sequence.checked_sub(stored as u64)?;
-    Some(Start { sequence, index: id.index, previous: None })
+    Some(Start { sequence, index: LogIndex(id.index), previous: None })
 }
 
 fn rebuild(states: &States, until: u64, path: &Path) -> Result<Database, ReplayError> {
@@ -129,7 +135,7 @@ fn apply_entries(state: &Database, log: &LogCopy, start: Start) -> Result<Tail, 
     let mut tail = Tail { reached: start.previous, ..Tail::default() };
     let (mut staged, mut head) = (StagedWrites::new(state), state.head()?);
 
-    for entry in (start.index..).map_while(|index| log.entry(index)) {
+    for entry in (start.index.0..).map_while(|index| log.entry(index)) {
         let id = entry.log_id;
         // An entry of an older term was replaced.
         if Some(id) < tail.reached {
