@@ -68,7 +68,7 @@ impl LeaseTimeouts {
     }
 }
 
-/// Times are milliseconds since `started`, and 0 means never.
+/// Times are milliseconds since `started`. Those that end in `_at` are 0 before their first event.
 pub(crate) struct ReadLease {
     pub(crate) timeouts: LeaseTimeouts,
     started: Instant,
@@ -86,8 +86,8 @@ pub(crate) struct ReadLease {
     // The exception without a leader.
     /// The `heartbeat_at` after which no member has heard a leader. The next heartbeat makes the two differ, which ends the exception.
     leaderless_since: AtomicU64,
-    /// When another member last reported a leader that this node does not hear.
-    leader_reported_at: AtomicU64,
+    /// When there may last have been a leader that this node did not hear: another member reported one, or this process was paused.
+    leader_suspected_at: AtomicU64,
     /// The highest read index that a leader has returned.
     highest_read_index: AtomicU64,
 
@@ -136,7 +136,7 @@ impl ReadLease {
             revocations: AtomicU64::new(1),
             settled_revocations: AtomicU64::new(0),
             leaderless_since: AtomicU64::new(u64::MAX),
-            leader_reported_at: AtomicU64::new(0),
+            leader_suspected_at: AtomicU64::new(0),
             highest_read_index: AtomicU64::new(0),
             last_sent_request: AtomicU64::new(0),
             last_wanted_request: AtomicU64::new(0),
@@ -151,14 +151,17 @@ impl ReadLease {
     /// True if this node may serve a read without a read index. It looks at the clock itself, because after a pause, a read may run before
     /// the next `tick`.
     pub(crate) fn permits_reads(&self) -> bool {
-        let runs = !self.is_past(&self.ticked_at, self.timeouts.lease());
-        runs && !self.is_revoked()
-            && (!self.is_past(&self.heartbeat_at, self.timeouts.lease()) || self.is_leaderless())
+        // Revocations are read last, because a late heartbeat revokes before it stores its time.
+        !self.was_paused() && (!self.is_expired() || self.is_leaderless()) && !self.is_revoked()
     }
 
-    /// Call this every `TICK`. A gap longer than the lease means that the process was paused.
+    /// Call this every `TICK`.
     pub(crate) fn tick(&self) {
-        if self.is_past(&self.ticked_at, self.timeouts.lease()) {
+        if self.was_paused() {
+            // A pause is no time without a leader. But once a search has found none, further pauses must not keep stopping reads.
+            if !self.is_leaderless() {
+                self.note(&self.leader_suspected_at);
+            }
             self.revoke();
             self.note(&self.up_to_date_at);
         }
@@ -171,15 +174,10 @@ impl ReadLease {
     /// Renews the lease, unless it has ended. On the leader, a heartbeat counts once a quorum has answered it. `age` is the time since it was
     /// sent there, and zero on followers.
     pub(crate) fn on_heartbeat(&self, age: Duration) {
-        self.renew(age, true);
-    }
-
-    /// An expired lease is revoked before the new time is stored. Otherwise, it would be valid for a moment.
-    fn renew(&self, age: Duration, revokes_if_expired: bool) {
-        let age = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
-        let renewed_at = self.now().saturating_sub(age).max(1);
+        let renewed_at = self.time_ago(age);
         let gap = renewed_at.saturating_sub(self.heartbeat_at.load(Ordering::Acquire));
-        if revokes_if_expired && self.timeouts.lease() < Duration::from_millis(gap) {
+        // In this order, an expired lease is never valid for a moment.
+        if self.timeouts.lease() < Duration::from_millis(gap) {
             self.revoke();
         }
         self.heartbeat_at.fetch_max(renewed_at, Ordering::AcqRel);
@@ -189,6 +187,15 @@ impl ReadLease {
     pub(crate) fn revoke(&self) {
         self.revocations.fetch_add(1, Ordering::AcqRel);
         self.wake.notify_one();
+    }
+
+    /// True between the end of a pause and the next `tick`.
+    fn was_paused(&self) -> bool {
+        self.is_past(&self.ticked_at, self.timeouts.lease())
+    }
+
+    fn is_expired(&self) -> bool {
+        self.is_past(&self.heartbeat_at, self.timeouts.lease())
     }
 
     fn is_revoked(&self) -> bool {
@@ -213,6 +220,10 @@ impl ReadLease {
     fn is_past(&self, last: &AtomicU64, limit: Duration) -> bool {
         let gap = self.now().saturating_sub(last.load(Ordering::Acquire));
         Duration::from_millis(gap) > limit
+    }
+
+    fn time_ago(&self, age: Duration) -> u64 {
+        self.now().saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX)).max(1)
     }
 
     fn now(&self) -> u64 {
@@ -249,11 +260,13 @@ impl ReadLease {
 
     /// Records the leader's answer. With a lease, it counts like a heartbeat that arrived when the request was sent.
     pub(crate) fn on_read_index(&self, request: &ReadIndexRequest, has_lease: bool) {
-        if has_lease {
-            // A second revocation would keep this request from settling the first.
-            self.renew(request.sent_at.elapsed(), !self.is_revoked());
-        } else {
+        // If the lease has expired, the leader may have acknowledged a write before it granted the new one. One revocation is enough: a second
+        // would keep this request from settling the first.
+        if !has_lease || (self.is_expired() && !self.is_revoked()) {
             self.revoke();
+        }
+        if has_lease {
+            self.heartbeat_at.fetch_max(self.time_ago(request.sent_at.elapsed()), Ordering::AcqRel);
         }
     }
 
@@ -310,7 +323,7 @@ impl ReadLease {
 
     /// Records that another member hears a leader, and this node does not.
     pub(crate) fn on_leader_reported(&self) {
-        self.note(&self.leader_reported_at);
+        self.note(&self.leader_suspected_at);
         self.revoke();
     }
 
@@ -318,10 +331,11 @@ impl ReadLease {
     /// Does nothing after a short silence, because a living leader may have sent its last heartbeat to all nodes just as long ago.
     pub(crate) fn on_no_leader(&self, silence: Silence) {
         let is_long = silence.lasted >= self.timeouts.lease() + TICK;
-        if is_long && self.heartbeat_at.load(Ordering::Acquire) == silence.heartbeat_at {
+        let continues = self.heartbeat_at.load(Ordering::Acquire) == silence.heartbeat_at;
+        if is_long && continues && !self.was_paused() {
             self.leaderless_since.store(silence.heartbeat_at, Ordering::Release);
             if silence.lasted >= LEADERLESS_AFTER
-                && self.is_past(&self.leader_reported_at, LEADERLESS_AFTER)
+                && self.is_past(&self.leader_suspected_at, LEADERLESS_AFTER)
             {
                 self.settled_revocations.fetch_max(silence.revocations, Ordering::AcqRel);
             }
@@ -348,8 +362,7 @@ impl ReadLease {
 impl ReadLease {
     /// True if this node has lacked acknowledged changes for so long that clients should use another one.
     pub(crate) fn is_behind(&self) -> bool {
-        !self.is_past(&self.ticked_at, self.timeouts.lease())
-            && self.is_past(&self.up_to_date_at, BEHIND_AFTER)
+        !self.was_paused() && self.is_past(&self.up_to_date_at, BEHIND_AFTER)
     }
 
     /// Records that this node only waits for a slow cluster, so that clients would gain nothing from another node.

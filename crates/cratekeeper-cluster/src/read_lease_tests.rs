@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::time::{Instant, advance, timeout};
 
-use crate::read_lease::{LeaseTimeouts, READ_INDEX_TIMEOUT, ReadLease, TICK};
+use crate::read_lease::{LEADERLESS_AFTER, LeaseTimeouts, READ_INDEX_TIMEOUT, ReadLease, TICK};
 
 const HEARTBEAT: Duration = Duration::from_millis(150);
 
@@ -100,6 +100,39 @@ async fn a_node_that_may_lack_something_leaves_reads_to_others_until_no_one_hear
     pass(&lease, TICK).await;
     lease.on_no_leader(lease.silence().expect("no heartbeats arrive"));
     assert!(lease.permits_reads());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_read_index_does_not_revive_an_expired_lease() {
+    for (latency, stays_valid) in [(TICK, true), (4 * TICK, false)] {
+        let lease = started().await;
+        pass(&lease, lease.timeouts.silence).await;
+        let request = lease.begin_read_index();
+        pass(&lease, latency).await;
+
+        lease.on_read_index(&request, true);
+        assert_eq!(lease.permits_reads(), stays_valid, "{latency:?}");
+        answer(&lease, true);
+        assert!(lease.permits_reads());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pause_does_not_count_as_time_without_a_leader() {
+    let lease = started().await;
+    let search = || lease.on_no_leader(lease.silence().expect("no heartbeats arrive"));
+
+    advance(2 * LEADERLESS_AFTER).await;
+    search();
+    lease.tick();
+    search();
+    assert!(!lease.permits_reads(), "the others may only be holding an election");
+
+    pass(&lease, LEADERLESS_AFTER).await;
+    advance(Duration::from_secs(1)).await;
+    lease.tick();
+    search();
+    assert!(lease.permits_reads(), "another pause does not restart the wait");
 }
 
 #[tokio::test(start_paused = true)]
