@@ -8,6 +8,7 @@ use std::time::Duration;
 use cratekeeper_tests::lab::{Coverage, Cut, Seed, rounds};
 use cratekeeper_tests::{
     CargoAtWork, Client, Cluster, Ground, Package, Setup, Workload, assert_nothing_lost, figure,
+    wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
@@ -139,6 +140,30 @@ async fn a_node_that_lost_its_volume_rejoins_under_load() {
     ground.sound().await;
     assert_nothing_lost(&ground.cluster, &acknowledged).await;
     coverage.finish();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_next_leader_completes_a_change_by_joint_consensus() {
+    let mut cluster = Setup::nodes(3).faulty().start().await;
+    cluster.transfer_leader(0).await;
+    // The leader proposes the second step when it has the answer to the first.
+    cluster.nodes[0].hold_up("apply-before-answers=sleep(1500)").await;
+    cluster.nodes[2].kill();
+    cluster.nodes[2].wipe();
+    cluster.nodes[2].start();
+
+    wait_until("the old and the new node are both voters", async || {
+        let status = cluster.admin_at(0).cluster().await;
+        let members = status["members"].as_array().expect("a list");
+        members.iter().filter(|member| member["role"] == "voter").count() == 4
+    })
+    .await;
+    cluster.nodes[0].kill();
+    cluster.nodes[0].disarm().await;
+    cluster.nodes[0].start();
+
+    cluster.wait_voters(3).await;
+    cluster.one_history().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -33,7 +33,7 @@ pub(super) async fn lead_each_other(previous: &Path) {
     assert_nothing_lost(&cluster, &acknowledged).await;
 }
 
-/// `leader` takes over from the other release, sends it a snapshot, and loses the leadership to it in a crash.
+/// `leader` takes over from the other release, sends it a snapshot, changes the voters, and loses the leadership to it in a crash.
 async fn lead_and_fail(cluster: &mut Cluster, workload: &Workload, leader: usize, follower: usize) {
     cluster.transfer_leader(follower).await;
     cluster.transfer_leader(leader).await;
@@ -44,6 +44,17 @@ async fn lead_and_fail(cluster: &mut Cluster, workload: &Workload, leader: usize
     cluster.purge_beyond(seen + 10).await;
     cluster.nodes[follower].start_and_wait().await;
 
+    // Node 2 is removed and promoted, which takes one entry or two, depending on the version. Then it is replaced by joint consensus.
+    cluster.transfer_leader(leader).await;
+    cluster.cli("cluster remove").arg(&cluster.nodes[2].name).ok().await;
+    for _ in 0..2 {
+        cluster.nodes[2].kill();
+        cluster.nodes[2].wipe();
+        cluster.nodes[2].start_and_wait().await;
+        cluster.wait_voters(3).await;
+    }
+
+    cluster.transfer_leader(leader).await;
     cluster.nodes[leader].kill();
     workload.progress(10).await;
     cluster.nodes[leader].start_and_wait().await;

@@ -20,6 +20,7 @@ use crate::node::quorum_contact;
 use crate::node::scrub;
 use crate::node::shared_store;
 use crate::node::version_log;
+use crate::raft_types::ServerMetrics;
 
 /// Timeout of one attempt to catch up with the leader.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -119,6 +120,7 @@ async fn report(node: Arc<Node>) {
     let Some(member) = node.member() else { return };
     let (mut progress, mut metrics) = (node.state.progress(), member.raft.server_metrics());
     loop {
+        let before = without_heartbeat(&metrics.borrow_and_update());
         node.report();
         let look_again = Instant::now() + READINESS_INTERVAL;
         let moved = async {
@@ -129,7 +131,7 @@ async fn report(node: Arc<Node>) {
         let continues = tokio::select! {
             () = node.stopping.cancelled() => false,
             moved = moved => moved.is_ok(),
-            changed = metrics.changed() => changed.is_ok(),
+            changed = metrics.wait_until(|now| without_heartbeat(now) != before) => changed.is_ok(),
         };
         if !continues {
             return;
@@ -137,10 +139,15 @@ async fn report(node: Arc<Node>) {
     }
 }
 
+/// Leaves out what changes with every message from the leader.
+fn without_heartbeat(metrics: &ServerMetrics) -> ServerMetrics {
+    ServerMetrics { last_leader_contact: None, ..metrics.clone() }
+}
+
 /// Stops the process when Raft stops, because a node that cannot apply entries must not look alive.
 async fn watch_raft(node: Arc<Node>) {
     let Some(member) = node.member() else { return };
-    // They end when Raft does. Unlike the complete metrics, they do not change with every entry.
+    // They end when Raft does. They change less often than the complete metrics.
     let mut metrics = member.raft.server_metrics();
     let ended = async { while metrics.changed().await.is_ok() {} };
     tokio::select! {

@@ -112,33 +112,30 @@ impl Node {
         deadline: Instant,
     ) -> Result<u64, CallError<MembershipError>> {
         let member = self.member().ok_or(CallError::NotLeader(None))?;
-        if !member.leads() {
-            return Err(CallError::NotLeader(member.leader()));
-        }
         let me = member.identity.node;
-        let to = match to {
-            Some(to) => self.check_successor(member, to, deadline).await?,
-            None => self.best_successor(member)?,
-        };
-        if to == me {
-            return Ok(me);
-        }
-
-        let term = member.metrics().current_term;
-        let trigger = member.raft.trigger();
-        // The queue of a Raft that waits for its disk fills up.
-        timeout_at(deadline, trigger.transfer_leader(to))
-            .await
-            .map_err(|_| MembershipError::Unfinished)?
-            .map_err(|error| MembershipError::Refused(error.to_string()))?;
-        match member.await_successor(to, term, deadline).await {
-            Some(next) if next == me => {
-                let reason = format!("node {to} did not take over, and node {me} leads again");
-                Err(MembershipError::Refused(reason).into())
+        while member.leads() {
+            let successor = match to {
+                Some(to) => self.check_successor(member, to, deadline).await?,
+                None => self.best_successor(member)?,
+            };
+            if successor == me {
+                return Ok(me);
             }
-            Some(next) => Ok(next),
-            None => Err(MembershipError::Unfinished.into()),
+            let next = member.transfer_leadership(successor, deadline).await?;
+            if next != me {
+                return Ok(next);
+            }
+
+            // If the successor has not taken over after an election timeout, this node campaigns again, and can win.
+            let retry_at = Instant::now() + STATUS_INTERVAL;
+            if to.is_some() || deadline <= retry_at {
+                let reason =
+                    format!("node {successor} did not take over, and node {me} leads again");
+                return Err(MembershipError::Refused(reason).into());
+            }
+            sleep_until(retry_at).await;
         }
+        Err(CallError::NotLeader(member.leader()))
     }
 
     /// Refuses a node that cannot become the leader. Raft would accept no changes until the next election.
@@ -204,6 +201,22 @@ impl Node {
 }
 
 impl JoinedNode {
+    /// Makes one attempt, and returns the next leader.
+    async fn transfer_leadership(
+        &self,
+        to: u64,
+        deadline: Instant,
+    ) -> Result<u64, MembershipError> {
+        let term = self.metrics().current_term;
+        let trigger = self.raft.trigger();
+        // The queue of a Raft that waits for its disk fills up.
+        timeout_at(deadline, trigger.transfer_leader(to))
+            .await
+            .map_err(|_| MembershipError::Unfinished)?
+            .map_err(|error| MembershipError::Refused(error.to_string()))?;
+        self.await_successor(to, term, deadline).await.ok_or(MembershipError::Unfinished)
+    }
+
     /// Called after this node has transferred its leadership of `term` to `to`. Returns the next leader, which can be this node again, or `None`
     /// if there is none at `deadline`.
     async fn await_successor(&self, to: u64, term: u64, deadline: Instant) -> Option<u64> {

@@ -173,7 +173,7 @@ impl Node {
         let metrics = member.metrics();
         let membership = metrics.membership_config.membership();
         let [voters] = membership.get_joint_config().as_slice() else {
-            // Replacing a voter has two steps, and its leader could not make the second one. Until then, both sets of voters must agree to
+            // A change by joint consensus has two steps, and its leader could not make the second one. Until then, both sets of voters must agree to
             // each write. This change keeps the new set.
             let is_committed = metrics.committed_membership_config == metrics.membership_config;
             let can_commit = is_committed && self.answer_everywhere(member, membership);

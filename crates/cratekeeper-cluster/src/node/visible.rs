@@ -72,6 +72,11 @@ impl JoinedNode {
         if !self.raft.is_leader() {
             return Err(CallError::NotLeader(self.leader()));
         }
+        // Replication to a node ends before its removal is committed. With a read index, it would take the removal for failed, and serve again.
+        if !self.has(node) {
+            return Err(NoQuorum.into());
+        }
+
         let term = self.raft.metrics().borrow_watched().current_term;
         if confirmation == Confirmation::WithLease {
             self.peers.grant_lease(node);

@@ -171,6 +171,10 @@ impl Session {
                 Ok(Some(result))
             }
             Some(pb::append_stream_reply::Reply::Applied(applied)) => {
+                // Raft finishes opening a stream that it has canceled, so that one can displace the stream that is in use.
+                if !self.connection.is_newest() {
+                    return Err(Status::aborted("another append stream was opened"));
+                }
                 if applied.is_writing {
                     self.writing = Instant::now();
                 }

@@ -342,6 +342,11 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
+    /// False if another stream to the peer was opened later. Only the reports of that one count.
+    pub(super) fn is_newest(&self) -> bool {
+        self.peers.table.lock().connected(self.node, self.connection).is_some()
+    }
+
     pub(crate) fn hear_clock(&self, time_ms: Option<u64>) {
         self.peers.clocks.hear(self.node, time_ms);
     }

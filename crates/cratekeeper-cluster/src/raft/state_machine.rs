@@ -258,10 +258,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
     /// Takes the checkpoint here, never at the same time as apply. Hashing and publishing the checkpoint run in parallel with apply.
     async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<SnapshotBuilder> {
+        // openraft forces a build at the start if the snapshot ends before the log. With an older one, the node can serve, and retry later.
+        let required = force && self.snapshots.newest().is_none();
         let taking = async {
             #[cfg(feature = "simulation")]
             wait_while_hung(&self.snapshots.directory, DiskWork::Checkpoint).await;
-            self.snapshots.begin(self.state.live(), force).await
+            self.snapshots.begin(self.state.live(), required).await
         };
         tokio::select! {
             biased;
