@@ -90,7 +90,7 @@ impl NodeInspector {
             snapshot: metrics.snapshot.map(EntryId::of),
             purged: metrics.purged.map(EntryId::of),
             voters: configs.iter().map(|voters| voters.iter().copied().collect()).collect(),
-            learners: membership.learner_ids().collect(),
+            learners: membership.non_write_voter_ids().collect(),
             sequence: node.state().progress().borrow().sequence,
             ready,
             disk_wait: node.health().writes.longest_wait(),
