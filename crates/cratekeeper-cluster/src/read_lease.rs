@@ -158,8 +158,8 @@ impl ReadLease {
     /// Call this every `TICK`.
     pub(crate) fn tick(&self) {
         if self.was_paused() {
-            // A pause is no time without a leader. But once a search has found none, further pauses must not keep stopping reads.
-            if !self.is_leaderless() {
+            // A pause is no time without a leader. But once a search has found none, the short pauses of a busy machine must not stop reads.
+            if !self.is_leaderless() || self.is_frozen() {
                 self.note(&self.leader_suspected_at);
             }
             self.revoke();

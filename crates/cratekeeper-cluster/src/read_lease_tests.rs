@@ -132,7 +132,12 @@ async fn a_pause_does_not_count_as_time_without_a_leader() {
     advance(Duration::from_secs(1)).await;
     lease.tick();
     search();
-    assert!(lease.permits_reads(), "another pause does not restart the wait");
+    assert!(lease.permits_reads(), "a short pause does not restart the wait");
+
+    advance(Duration::from_secs(3)).await;
+    lease.tick();
+    search();
+    assert!(!lease.permits_reads(), "a leader may have come and gone");
 }
 
 #[tokio::test(start_paused = true)]
