@@ -47,7 +47,8 @@ pub(crate) async fn hang_the_leader(mut cluster: Cluster) {
     wait_until_within("another node leads", NOTICED_WITHIN, async || {
         other.download("before", "1.0.0").await.expect_ok("a read at a healthy node");
         assert!(leader.probe("/livez").await && cluster.nodes[2].ready().await);
-        cluster.nodes[1].probe("/readyz/write").await
+        let leads = cluster.nodes[1..].iter().map(|node| node.metric("cratekeeper_raft_is_leader"));
+        join_all(leads).await.contains(&Some(1.0)) && cluster.nodes[1].probe("/readyz/write").await
     })
     .await;
     publish(&other, "after").await;
