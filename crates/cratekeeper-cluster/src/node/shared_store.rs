@@ -315,7 +315,7 @@ mod tests {
                 Box::pin(async move {
                     let stored = read(name.clone()).await?;
                     if let Some(mut progress) = stored.as_deref().and_then(Progress::decode) {
-                        progress.began += 1;
+                        progress.began.0 += 1;
                         replace(name, progress.encode().expect("encodes").into()).await?;
                     }
                     Ok(stored)

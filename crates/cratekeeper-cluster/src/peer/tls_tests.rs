@@ -17,9 +17,10 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status};
 
-use super::client::{PeerNetwork, stamped};
+use super::client::PeerNetwork;
 use super::dial::{Dialer, Purpose};
 use super::host::PeerHost;
+use super::identity::stamped;
 use super::peers::Peers;
 use super::reports::AppliedReport;
 use super::server::bind;
