@@ -42,7 +42,6 @@ pub(crate) use host::{
     Answer, CallError, Change, Confirmation, JoinAnswer, MemberState, NoQuorum, PeerHost,
     PeerRequests, ReadIndex,
 };
-pub(crate) use identity::Stamp;
 pub(crate) use newest_vote::NewestVote;
 pub(crate) use peers::Peers;
 pub(crate) use reports::{About, AppliedReport};

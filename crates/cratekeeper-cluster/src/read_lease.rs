@@ -33,6 +33,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::clock::millis;
 use crate::log_index::LogIndex;
 use crate::running_time::timeout_while_running;
 
@@ -60,6 +61,12 @@ impl LeaseTimeouts {
     /// How long a lease lasts after its last renewal.
     pub(crate) fn lease(self) -> Duration {
         self.silence + Duration::from_millis(50)
+    }
+
+    /// After this time without a heartbeat, a node may find that there is no leader. So a leader that no quorum answers for as long must
+    /// count all members as lease holders again.
+    pub(crate) fn leaderless(self) -> Duration {
+        self.lease() + TICK
     }
 
     /// How long a write waits for a lease holder. By then, the lease has expired.
@@ -223,11 +230,11 @@ impl ReadLease {
     }
 
     fn time_ago(&self, age: Duration) -> u64 {
-        self.now().saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX)).max(1)
+        self.now().saturating_sub(millis(age)).max(1)
     }
 
     fn now(&self) -> u64 {
-        u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
+        millis(self.started.elapsed())
     }
 }
 
@@ -330,7 +337,7 @@ impl ReadLease {
     /// Records that no reachable member hears a leader, so this node serves what it has. After a revocation, that takes `LEADERLESS_AFTER`.
     /// Does nothing after a short silence, because a living leader may have sent its last heartbeat to all nodes just as long ago.
     pub(crate) fn on_no_leader(&self, silence: Silence) {
-        let is_long = silence.lasted >= self.timeouts.lease() + TICK;
+        let is_long = silence.lasted >= self.timeouts.leaderless();
         let continues = self.heartbeat_at.load(Ordering::Acquire) == silence.heartbeat_at;
         if is_long && continues && !self.was_paused() {
             self.leaderless_since.store(silence.heartbeat_at, Ordering::Release);

@@ -171,15 +171,11 @@ impl Session {
                 Ok(Some(result))
             }
             Some(pb::append_stream_reply::Reply::Applied(applied)) => {
-                // Raft finishes opening a stream that it has canceled, so that one can displace the stream that is in use.
-                if !self.connection.is_newest() {
-                    return Err(Status::aborted("another append stream was opened"));
-                }
                 if applied.is_writing {
                     self.writing = Instant::now();
                 }
                 self.connection.hear_clock(applied.time_ms);
-                self.connection.report(AppliedReport {
+                let is_newest = self.connection.report(AppliedReport {
                     applied_index: LogIndex(applied.index),
                     sequence: applied.sequence,
                     ready: applied.ready,
@@ -190,6 +186,10 @@ impl Session {
                     cannot_call_leader: applied.cannot_call_leader,
                     stopped: applied.stopped,
                 });
+                // Raft finishes opening a stream that it has canceled, so that one can displace the stream that is in use.
+                if !is_newest {
+                    return Err(Status::aborted("another append stream was opened"));
+                }
                 Ok(None)
             }
             Some(pb::append_stream_reply::Reply::About(about)) => {

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 use super::reports::{About, AppliedReport, PeerReport};
 use crate::clock::{Clocks, QuorumClock};
 use crate::log_index::LogIndex;
-use crate::read_lease::{LeaseTimeouts, TICK};
+use crate::read_lease::LeaseTimeouts;
 
 /// A holder that has not applied a write after this time is late, and its lease is no longer renewed.
 const LATE_AFTER: Duration = Duration::from_millis(100);
@@ -139,7 +139,7 @@ impl Peers {
 
     /// True if a quorum has not answered for so long that nodes may serve reads as if there were no leader.
     pub(crate) fn is_quorum_overdue(&self, age: Duration) -> bool {
-        age >= self.timeouts.lease() + TICK
+        age >= self.timeouts.leaderless()
     }
 
     /// Call this before a write waits. When a term begins, every member counts as a lease holder, because this leader does not know which
@@ -231,10 +231,10 @@ impl Peers {
         }
     }
 
-    fn report(&self, node: u64, connection: u64, report: AppliedReport, now: Instant) {
+    fn report(&self, node: u64, connection: u64, report: AppliedReport, now: Instant) -> bool {
         let mut table = self.table.lock();
         let Some(peer) = table.connected(node, connection) else {
-            return;
+            return false;
         };
         peer.is_silent = false;
         peer.report = Some(PeerReport { report, heard: now, connected: true });
@@ -247,6 +247,7 @@ impl Peers {
             peer.late.clear();
         }
         table.wake();
+        true
     }
 
     /// A broken stream does not end a lease, so writes still wait for the peer.
@@ -342,11 +343,6 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// False if another stream to the peer was opened later. Only the reports of that one count.
-    pub(super) fn is_newest(&self) -> bool {
-        self.peers.table.lock().connected(self.node, self.connection).is_some()
-    }
-
     pub(crate) fn hear_clock(&self, time_ms: Option<u64>) {
         self.peers.clocks.hear(self.node, time_ms);
     }
@@ -373,8 +369,9 @@ impl Connection {
         *first + LACKING_TIMEOUT <= now
     }
 
-    pub(crate) fn report(&self, report: AppliedReport) {
-        self.peers.report(self.node, self.connection, report, Instant::now());
+    /// Returns false if another stream to the peer was opened later. Only the reports of that one count.
+    pub(crate) fn report(&self, report: AppliedReport) -> bool {
+        self.peers.report(self.node, self.connection, report, Instant::now())
     }
 }
 

@@ -239,9 +239,9 @@ async fn a_peer_that_reports_no_release_runs_the_first_one() {
     assert_eq!(peers.about(2), Some(newer));
     // The peer may return with an older release.
     let again = peers.connect(2);
-    assert!(again.is_newest() && !two.is_newest());
+    assert!(!two.report(at(1)));
     drop(two);
-    again.report(at(1));
+    assert!(again.report(at(1)));
     assert_eq!(peers.about(2), Some(About::of_first_release()));
     assert!(peers.get(2).unwrap().connected);
     drop(again);

@@ -16,10 +16,10 @@ use prost::Message;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::Status;
 use tonic::transport::Channel;
-use tonic::{Request, Status};
 
-use crate::peer::Stamp;
+use crate::peer::identity::{Stamp, stamped};
 use crate::raft_types::convert::{vote_from_pb, vote_to_pb};
 use crate::raft_types::{TypeConfig, Vote};
 use crate::snapshot::manifest::{SnapshotDirectory, SnapshotFile};
@@ -91,8 +91,7 @@ pub(crate) async fn send_snapshot(
     rate: Option<u64>,
 ) -> Result<Vote, SendFailure> {
     let (parts, outgoing) = mpsc::channel(2);
-    let mut call = Request::new(ReceiverStream::new(outgoing));
-    stamp.put(call.metadata_mut());
+    let call = stamped(stamp, ReceiverStream::new(outgoing));
     let replies = timeout(STALL_TIMEOUT, client.snapshot(call))
         .await
         .map_err(|_| SendFailure::later("no answer in time"))??;
