@@ -16,9 +16,10 @@ use time::OffsetDateTime;
 use super::{ConfigurationArguments, Output, print};
 use crate::config::{
     ConfigFile, InvalidConfiguration, LastSources, MirrorArguments, MirrorContext, Settings,
-    Sources, StartSettings, commented, environment, for_one_machine, ignored_settings, json, load,
-    path_warning, relative_store, toml_text, validate,
+    Sources, StartSettings, TarballSettings, commented, environment, for_one_machine,
+    ignored_settings, json, load, path_warning, relative_store, toml_text, validate,
 };
+use crate::serve::open_store;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ConfigCommand {
@@ -41,8 +42,8 @@ pub(super) enum ConfigCommand {
 pub(super) struct CheckArguments {
     #[command(flatten)]
     configuration: ConfigurationArguments,
-    /// Also check whether upstreams, the sign-in provider, issuers and the old registry answer, and read the advisories. Without this option, no
-    /// requests are sent.
+    /// Also check whether the bucket, upstreams, the sign-in provider, issuers and the old registry answer, and read the advisories. Without this
+    /// option, no requests are sent.
     #[arg(long)]
     online: bool,
 }
@@ -113,6 +114,7 @@ async fn check(arguments: CheckArguments, output: Output) -> anyhow::Result<()> 
     let mut report = Report { warnings: warnings(&config, &settings), ..Report::default() };
     certificates(&settings, &mut report)?;
     if arguments.online {
+        bucket(&settings, &mut report).await?;
         upstreams(&settings, &mut report).await;
         advisories(&settings, &mut report).await;
         osv(&settings, &mut report).await;
@@ -216,6 +218,16 @@ fn certificates(settings: &Settings, report: &mut Report) -> anyhow::Result<()> 
         let details = describe("peer.tls_certificate", &tls.certificate, &facts);
         report.details.push(details);
         report.problems.extend(wrong);
+    }
+    Ok(())
+}
+
+/// Only reads the claim, which may be missing. Skips a directory, because opening it would create it.
+async fn bucket(settings: &Settings, report: &mut Report) -> anyhow::Result<()> {
+    if matches!(settings.tarballs, TarballSettings::S3(_)) {
+        let store = open_store(&settings.tarballs).await?;
+        let checked = store.check().await;
+        report.add("tarballs", checked.map_err(|fault| with_causes(&fault)));
     }
     Ok(())
 }
