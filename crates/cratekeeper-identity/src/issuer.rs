@@ -66,9 +66,10 @@ impl Issuer {
         &'a self,
         token: &'a str,
         audiences: &'a [String],
+        now_ms: u64,
     ) -> BoxFuture<'a, Result<Arc<VerifiedToken>, IdentityFault>> {
         Box::pin(async move {
-            let verified = self.verify_at(token, audiences, now_s()).await;
+            let verified = self.verify_at(token, audiences, now_ms / 1000).await;
             verified.map_err(|fault| fault.during("verify the OIDC token"))
         })
     }
@@ -78,8 +79,9 @@ impl Issuer {
         &self,
         fingerprint: &Fingerprint,
         audiences: &[String],
+        now_ms: u64,
     ) -> Option<Arc<VerifiedToken>> {
-        let now_s = now_s();
+        let now_s = now_ms / 1000;
         let published = self.keys.fresh(now_s)?;
         published.verified.get(fingerprint, audiences, now_s)
     }
@@ -193,6 +195,7 @@ impl IssuerOptions {
     }
 }
 
+/// The clock of this machine, only for checking a configuration. For tokens, the caller passes the time of the cluster.
 pub(crate) fn now_s() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     now.map_or(0, |now| now.as_secs())
@@ -200,6 +203,7 @@ pub(crate) fn now_s() -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use cratekeeper_base::now_ms;
     use insta::assert_snapshot;
     use jsonwebtoken::Algorithm;
     use serde_json::{Value, json};
@@ -209,7 +213,7 @@ mod tests {
     use crate::test_provider::{TestKey, TestProvider, issuer_options};
 
     async fn verify(issuer: &Issuer, token: &str) -> Result<Arc<VerifiedToken>, String> {
-        let verified = issuer.verify(token, &["crates".to_owned()]).await;
+        let verified = issuer.verify(token, &["crates".to_owned()], now_ms()).await;
         verified.map_err(|fault| {
             assert!(matches!(fault, IdentityFault::Invalid(_)), "{fault}");
             fault.to_string().replace(issuer.url(), "https://a.test")
@@ -230,7 +234,8 @@ mod tests {
             assert_eq!(verified.claims["project_id"], "7");
             assert_eq!(Value::from(verified.issued_at_s), claims["iat"]);
             assert_eq!(Value::from(verified.expires_at_s), claims["exp"]);
-            let from_cache = issuer.verified(&Fingerprint::of(&token), &["crates".to_owned()]);
+            let from_cache =
+                issuer.verified(&Fingerprint::of(&token), &["crates".to_owned()], now_ms());
             assert_eq!(from_cache.as_ref(), Some(&verified));
             assert_eq!(verify(&issuer, &token).await, Ok(Arc::clone(&verified)));
             let exchanged = verify(&issuer, &exchanged(&token)).await.unwrap();

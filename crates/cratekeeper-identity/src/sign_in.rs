@@ -89,9 +89,12 @@ impl Provider {
     }
 
     /// Returns the URL where the person signs in, and what [`Provider::finish`] needs afterwards.
-    pub fn begin(&self) -> BoxFuture<'_, Result<(String, PendingSignIn), IdentityFault>> {
+    pub fn begin(
+        &self,
+        now_ms: u64,
+    ) -> BoxFuture<'_, Result<(String, PendingSignIn), IdentityFault>> {
         Box::pin(async move {
-            let endpoint = self.endpoint("authorization_endpoint").await;
+            let endpoint = self.endpoint("authorization_endpoint", now_ms).await;
             let endpoint = endpoint.map_err(|fault| fault.during("sign in"))?;
             let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
             let nonce = CsrfToken::new_random_len(32).into_secret();
@@ -118,14 +121,15 @@ impl Provider {
         &'a self,
         pending: &'a PendingSignIn,
         code: &'a str,
+        now_ms: u64,
     ) -> BoxFuture<'a, Result<Person, IdentityFault>> {
         Box::pin(async move {
             let signing_in = |fault: IdentityFault| fault.during("sign in");
-            let published = self.issuer.published(now_s()).await.map_err(signing_in)?;
+            let published = self.issuer.published(now_ms / 1000).await.map_err(signing_in)?;
             let metadata = &published.metadata;
             let tokens = self.exchange(metadata, pending, code).await;
             let tokens = tokens.map_err(signing_in)?;
-            let values = self.open(&tokens, &pending.nonce, now_s()).await;
+            let values = self.open(&tokens, &pending.nonce, now_ms / 1000).await;
             let mut values = values.map_err(|fault| fault.during("verify the OIDC token"))?;
             let access_token = tokens.access_token().secret();
             let completed = self.complete(&mut values, metadata, access_token).await;
@@ -138,9 +142,10 @@ impl Provider {
     pub fn signed_out<'a>(
         &'a self,
         logout_token: &'a str,
+        now_ms: u64,
     ) -> BoxFuture<'a, Result<(String, String), IdentityFault>> {
         Box::pin(async move {
-            let subject = self.signed_out_at(logout_token, now_s()).await;
+            let subject = self.signed_out_at(logout_token, now_ms / 1000).await;
             let subject = subject.map_err(|fault| fault.during("verify the logout token"))?;
             Ok((self.issuer.url().to_owned(), subject))
         })
@@ -148,10 +153,10 @@ impl Provider {
 
     /// Returns a URL with which people can also sign out at the provider, and what [`Provider::sign_out_url`] needs afterwards. Okta and PingAM
     /// demand an ID token that has not expired, so the browser first gets a code for a new one.
-    pub fn begin_sign_out(&self) -> BoxFuture<'_, Option<(String, PendingSignIn)>> {
+    pub fn begin_sign_out(&self, now_ms: u64) -> BoxFuture<'_, Option<(String, PendingSignIn)>> {
         Box::pin(async move {
-            self.endpoint("end_session_endpoint").await.ok()?;
-            let (url, pending) = self.begin().await.ok()?;
+            self.endpoint("end_session_endpoint", now_ms).await.ok()?;
+            let (url, pending) = self.begin(now_ms).await.ok()?;
             Some((url + "&prompt=none", pending))
         })
     }
@@ -161,9 +166,10 @@ impl Provider {
         &'a self,
         pending: &'a PendingSignIn,
         code: Option<&'a str>,
+        now_ms: u64,
     ) -> BoxFuture<'a, Result<String, IdentityFault>> {
         Box::pin(async move {
-            let published = self.issuer.published(now_s()).await?;
+            let published = self.issuer.published(now_ms / 1000).await?;
             let metadata = &published.metadata;
             let mut url = metadata.endpoint("end_session_endpoint")?;
             let client_id = &self.options.client_id;
@@ -211,8 +217,8 @@ impl Provider {
         Ok(())
     }
 
-    async fn endpoint(&self, name: &str) -> Result<Url, IdentityFault> {
-        let published = self.issuer.published(now_s()).await?;
+    async fn endpoint(&self, name: &str, now_ms: u64) -> Result<Url, IdentityFault> {
+        let published = self.issuer.published(now_ms / 1000).await?;
         published.metadata.endpoint(name)
     }
 

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use cratekeeper_base::now_ms;
 use insta::assert_snapshot;
 use jsonwebtoken::Algorithm;
 use serde_json::{Value, json};
@@ -28,7 +29,7 @@ impl Visit {
         let mut options = sign_in_options(&server.url());
         change(&mut options);
         let provider = Provider::new(&options).unwrap();
-        let (url, pending) = provider.begin().await.unwrap();
+        let (url, pending) = provider.begin(now_ms()).await.unwrap();
         assert!(url.starts_with(&format!("{}/authorize?", server.url())));
         let url = Url::parse(&url).unwrap();
         let sent = url.query_pairs().into_owned().collect();
@@ -60,7 +61,7 @@ impl Visit {
     }
 
     async fn exchange(&self) -> Result<Person, String> {
-        let person = self.provider.finish(&self.pending, "hidden-code").await;
+        let person = self.provider.finish(&self.pending, "hidden-code", now_ms()).await;
         person.map_err(|fault| {
             let text = fault.to_string();
             assert!(!text.contains("hidden"), "{text}");
@@ -197,7 +198,7 @@ async fn logout_tokens_name_the_person_who_has_signed_out() {
     let issuer = visit.server.url();
     let signed_out = async |changes: Value| {
         let token = visit.key.sign(&visit.server.claims(changes));
-        let ended = visit.provider.signed_out(&token).await;
+        let ended = visit.provider.signed_out(&token, now_ms()).await;
         ended.map_err(|fault| fault.to_string())
     };
     let events = json!({"http://schemas.openid.net/event/backchannel-logout": {}});
@@ -219,18 +220,20 @@ async fn logout_tokens_name_the_person_who_has_signed_out() {
 #[tokio::test]
 async fn people_can_also_sign_out_at_the_provider() {
     let visit = Visit::begin(|_| {}).await;
-    let (url, pending) = visit.provider.begin_sign_out().await.unwrap();
+    let (url, pending) = visit.provider.begin_sign_out(now_ms()).await.unwrap();
     assert!(url.contains("/authorize?") && url.ends_with("&prompt=none"));
     let tokens = json!({"access_token": "a", "token_type": "Bearer", "id_token": "i.d.t"});
     visit.server.answer("/token", 200, &tokens);
-    let url = async |code: Option<&str>| visit.provider.sign_out_url(&pending, code).await.unwrap();
+    let url = async |code: Option<&str>| {
+        visit.provider.sign_out_url(&pending, code, now_ms()).await.unwrap()
+    };
     let plain = format!("{}/logout?client_id=crates", visit.server.url());
     assert_eq!(url(Some("code")).await, format!("{plain}&id_token_hint=i.d.t"));
     assert_eq!(url(None).await, plain);
     let changes = json!({"end_session_endpoint": null});
     visit.server.configure(changes);
     visit.provider.check().await.unwrap();
-    assert!(visit.provider.begin_sign_out().await.is_none());
+    assert!(visit.provider.begin_sign_out(now_ms()).await.is_none());
 }
 
 #[test]

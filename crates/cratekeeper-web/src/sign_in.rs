@@ -53,7 +53,7 @@ async fn leave(
     attempts: Attempts,
     next: &str,
 ) -> Result<Response, ApiError> {
-    let (url, pending) = sign_in.provider.begin().await?;
+    let (url, pending) = sign_in.provider.begin(app.cluster.time_ms()).await?;
     let attempts = attempts.with(Attempt { pending, next: next.to_owned(), ..Attempt::default() });
     let mut response = found(&url)?;
     attempts.keep(response.headers_mut(), &app.settings.public_url)?;
@@ -132,7 +132,7 @@ pub(super) async fn end_session(visit: &Visit) -> Option<Option<u64>> {
 
 async fn show_signed_out(visit: &Visit, open_until_ms: Option<u64>) -> Result<Response, ApiError> {
     let at_provider = match &visit.app.authentication.sign_in {
-        Some(sign_in) => sign_in.provider.begin_sign_out().await,
+        Some(sign_in) => sign_in.provider.begin_sign_out(visit.now_ms()).await,
         None => None,
     };
     let page = SignedOutPage {

@@ -5,7 +5,6 @@ use std::sync::{Arc, OnceLock};
 use axum::body::Body;
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
-use cratekeeper_base::now_ms;
 use cratekeeper_domain::{Format, RequestId, Scope, Visibility};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::{Caller, unconfirmed, visibility_for};
@@ -91,7 +90,7 @@ impl Visit {
                 search: parameter(parts.uri.query(), "q").unwrap_or_default(),
                 done: done(parts, &app.settings.public_url).unwrap_or_default(),
                 request_id: hex::encode(id.unwrap_or_default().0),
-                now_ms: now_ms(),
+                now_ms: app.cluster.time_ms(),
                 similar: OnceLock::new(),
             }
         })

@@ -102,7 +102,7 @@ async fn a_recall_finds_releases_of_jobs_with_warm_caches() {
     }
     release_crate(&company, "1.0.0").await;
 
-    calendar.go_to(&company, 1);
+    calendar.go_to(&company, 1).await;
     wait_for_record(&company, API, "npm/debug@4.4.2").await;
     wait_for_record(&company, TOOL, "crates-io/harmful@1.0.0").await;
     wait_for_record(&company, web, "npm/ms@2.1.3").await;
@@ -209,7 +209,7 @@ async fn maven_releases_of_jobs_with_warm_caches_are_found() {
     let network = closed.with(&cluster.public_url).with(&plugins.url());
     deploy(&company, &network, "kit", "1.0.0").await;
     deploy(&company, &network, "billing", "1.0.0").await;
-    calendar.go_to(&company, 1);
+    calendar.go_to(&company, 1).await;
     company.cluster.nodes[0].stop().await;
     company.cluster.leader().await;
     deploy(&company, &network, "billing", "1.1.0").await;

@@ -3,7 +3,10 @@
 use std::fs;
 
 use cratekeeper_tests::lab::{DAY, HOUR};
-use cratekeeper_tests::{BEFORE_FALLBACK, Cluster, Setup, wait_until, wait_until_within};
+use cratekeeper_tests::{
+    BEFORE_FALLBACK, Cluster, Setup, gitlab_job, wait_until, wait_until_within,
+};
+use serde_json::json;
 use time::{Date, Duration, OffsetDateTime};
 
 use super::{Company, Services};
@@ -30,8 +33,19 @@ impl Calendar {
     }
 
     /// Goes to a later day. Days in between get no record, as if all nodes had been down.
-    pub(crate) fn go_to(&self, company: &Company, day: i64) {
+    pub(crate) async fn go_to(&self, company: &Company, day: i64) {
         self.set(&company.cluster, &company.services, day);
+
+        // The time of the quorum follows the clocks a moment later.
+        let gitlab = &company.services.gitlab;
+        let token = gitlab.job_token(gitlab_job(gitlab, "shop/api"), &company.cluster.public_url);
+        let body = json!({"jwt": token});
+        for node in company.cluster.admins() {
+            wait_until("OIDC tokens of the new day are valid", async || {
+                node.post("/api/v1/trusts/explain", &body).await.status == 200
+            })
+            .await;
+        }
     }
 
     /// Waits until each node has written to the record of a day. It then has also completed the day before.

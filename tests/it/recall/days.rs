@@ -17,10 +17,10 @@ async fn an_update_ends_the_suspicion() {
         image.push(tag, &small_image(seed)).await;
     };
     release("0.9", 9).await;
-    calendar.go_to(&company, 1);
+    calendar.go_to(&company, 1).await;
     company.download(&company.job(project), &old).await;
     release("1.0", 10).await;
-    calendar.go_to(&company, 2);
+    calendar.go_to(&company, 2).await;
     wait_for_record(&company, project, "npm/express@4.21.0").await;
     company.download(&company.job(project), &new).await;
     release("1.1", 11).await;
@@ -57,7 +57,7 @@ async fn a_recall_never_claims_that_no_one_is_affected() {
     assert_eq!(listed(&silent, "unknown"), unknown, "{silent}");
     assert_eq!(warnings(&silent, "everyone_reads"), "", "all had a name");
 
-    calendar.go_to(&company, 2);
+    calendar.go_to(&company, 2).await;
     wait_for_record(&company, web, "npm/ms@2.1.3").await;
     company.download(&company.job(web), &other).await;
     let after_gap = company.job(web).image("shop/web");

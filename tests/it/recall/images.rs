@@ -61,7 +61,7 @@ async fn old_layers_are_never_suspicious() {
     let debian = small_image(1);
     push(web, "shop/debian", &debian).await;
 
-    calendar.go_to(&company, 1);
+    calendar.go_to(&company, 1).await;
     company.download(&company.job(api), &debug).await;
     company.download(&company.job(web), &other).await;
     push(api, "shop/copy", &debian).await;

@@ -114,7 +114,7 @@ impl World {
             let id = format!("MAL-2026-{}", attack.name);
             self.company.services.osv.add(OsvReport::malware(&id, &attack.name, &["1.0.0"]));
         }
-        self.calendar.go_to(&self.company, day);
+        self.calendar.go_to(&self.company, day).await;
         let (admin, mut attempts) = (self.company.cluster.admin(), 0..);
         wait_until("events have the new time", async || {
             let login = format!("day-{day}-{}", attempts.next().unwrap_or_default());

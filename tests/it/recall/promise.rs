@@ -164,7 +164,7 @@ impl Run {
 
     async fn next_day(&mut self) {
         self.day += 1;
-        self.calendar.go_to(&self.company, self.day);
+        self.calendar.go_to(&self.company, self.day).await;
         self.truth.next_day();
 
         // Otherwise, the next jump could leave this day without a record.

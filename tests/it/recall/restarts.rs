@@ -20,7 +20,7 @@ async fn a_crash_causes_a_warning_and_a_stop_does_not() {
     image.push("1", &small_image(1)).await;
 
     company.cluster.nodes[0].stop().await;
-    calendar.go_to(&company, 1);
+    calendar.go_to(&company, 1).await;
     company.cluster.nodes[0].start_and_wait().await;
     assert_eq!(recall(&admin, DEBUG).await["warnings"], json!([]));
     calendar.wait_for_writes(&company, 1).await;

@@ -69,7 +69,7 @@ async fn upgrade_and_compare(previous: &Path, normalize: Normalize) {
     check_all_nodes(&company, &mut expected, normalize).await;
 
     // Now all nodes write what they have in memory.
-    calendar.go_to(&company, 2);
+    calendar.go_to(&company, 2).await;
     calendar.wait_for_writes(&company, 2).await;
     check_all_nodes(&company, &mut expected, normalize).await;
 
@@ -95,7 +95,7 @@ async fn use_and_deny(company: &Company, calendar: &Calendar) -> Expected {
     company.download(&company.job(web), &other).await;
     push(API, 1).await;
 
-    calendar.go_to(company, 1);
+    calendar.go_to(company, 1).await;
     calendar.wait_for_writes(company, 1).await;
     for (project, seed) in [(API, 2), (web, 3), ("gitlab:shop/batch", 4)] {
         push(project, seed).await;

@@ -45,8 +45,11 @@ async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
         cluster.public_url
     );
     for client in clients(&alice) {
+        wait_until_within("the token is suspended", within(REPORT_TIMEOUT), async || {
+            client.get(PATH).await.status == 401
+        })
+        .await;
         let suspended = client.get(PATH).await;
-        suspended.expect_status(401);
         assert!(suspended.detail().starts_with(&reason), "{}", suspended.text());
     }
     for client in clients(&ci).iter().chain(&clients(&cluster.admin_token)) {

@@ -8,7 +8,7 @@ use cratekeeper_api::{
     CachedPackageList, CachedPackageOrder, CachedPackageQuery, MirrorDownloads,
     MirrorDownloadsOfDay,
 };
-use cratekeeper_domain::{Format, UpstreamName, Visibility, shown};
+use cratekeeper_domain::{Format, Timestamp, UpstreamName, Visibility, shown};
 use cratekeeper_mirror::public::owner::{deciding_id, is_public};
 use cratekeeper_services::app::App;
 use cratekeeper_services::listings::cached_packages::{MirroredId, update};
@@ -137,7 +137,8 @@ pub async fn daily_downloads(
     upstream: Option<&str>,
 ) -> Result<MirrorDownloads, ApiError> {
     let upstreams = selected(app, upstream)?;
-    let first = OffsetDateTime::now_utc().date() - Duration::days(DAYS - 1);
+    let first =
+        OffsetDateTime::from(Timestamp(app.cluster.time_ms())).date() - Duration::days(DAYS - 1);
     let counted =
         read_blocking(app, move |app| Ok(app.downloads.of_mirrors(&upstreams, first))).await?;
 

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, ReplayReport};
-use cratekeeper_base::now_ms;
 use cratekeeper_services::app::App;
 use http::Uri;
 
@@ -48,9 +47,9 @@ pub(crate) async fn replay(
     let proposed = current.proposed(new.private_names, new.rules, &new.removed_denials);
     proposed.check_size(new.feature_level)?;
     let since = parameter(uri.query(), "since");
-    let since_ms = since.map(|it| past::parse_since(&it, now_ms())).transpose()?;
+    let since_ms = since.map(|it| past::parse_since(&it, app.cluster.time_ms())).transpose()?;
     let replayed = read_blocking(&app, move |app| {
-        let (proposed, now_ms) = (Arc::new(proposed), now_ms());
+        let (proposed, now_ms) = (Arc::new(proposed), app.cluster.time_ms());
         let policies = [&current, &proposed];
         let mut replayed =
             app.public_uses().newly_refused(&[], policies, now_ms, LIST_ITEMS_MAX)?;

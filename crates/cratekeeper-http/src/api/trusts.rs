@@ -204,7 +204,7 @@ pub(crate) async fn explain(
     body: IncomingBody,
 ) -> Result<Json<Explanation>, ApiError> {
     let sent: IdentityToken = body.json().await?;
-    let job = app.authentication.issuers.verify(&sent.jwt).await?;
+    let job = app.authentication.issuers.verify(&sent.jwt, app.cluster.time_ms()).await?;
     let access = app.cluster.access();
     let (trust, problem) = match access.trust_for(&job.issuer, &job.claims) {
         Ok(trust) => (Some(trust), None),

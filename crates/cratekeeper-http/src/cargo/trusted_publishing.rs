@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::{FromRequestParts, Request, State};
 use axum::response::Response;
 use cratekeeper_api::{ExchangedToken, IdentityToken};
-use cratekeeper_base::{now_ms, random_bytes};
+use cratekeeper_base::random_bytes;
 use cratekeeper_domain::{
     Credential, Feature, Rejection, SessionCommand, SessionId, Timestamp, TokenText,
 };
@@ -71,7 +71,7 @@ pub(crate) async fn token_for_job(
 
 async fn token_with_session(app: &App, job: &VerifiedToken) -> Result<(TokenText, u64), ApiError> {
     let secret = TokenText::from_random(random_bytes());
-    let (hash, now_ms) = (secret.hash(), now_ms());
+    let (hash, now_ms) = (secret.hash(), app.cluster.time_ms());
     let session = NewSession {
         id: SessionId::of(now_ms, &hash),
         hash,

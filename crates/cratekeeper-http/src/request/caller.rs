@@ -3,7 +3,6 @@
 use std::sync::{Arc, OnceLock};
 
 use axum::extract::FromRequestParts;
-use cratekeeper_base::now_ms;
 use cratekeeper_cluster::{CommandOutcome, DryRunEvents, Request};
 use cratekeeper_domain::{
     Access, Account, Actor, Command, Credential, Grant, Job, PackageId, Rejection, RequestId,
@@ -70,7 +69,7 @@ impl Caller {
             credential: presented.credential,
             job,
             access: app.cluster.access(),
-            time_ms: now_ms(),
+            time_ms: app.cluster.time_ms(),
             request,
             app: Arc::clone(app),
         }
@@ -149,7 +148,7 @@ impl Caller {
             self.credential = Credential::Session(newer);
         }
         self.access = self.app.cluster.access();
-        self.time_ms = now_ms();
+        self.time_ms = self.app.cluster.time_ms();
         self.account = account;
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
-use cratekeeper_base::{Handles, SizedCache, now_ms};
+use cratekeeper_base::{Handles, SizedCache};
 use cratekeeper_cluster::{PresentedCredential, ReadError};
 use cratekeeper_domain::{
     Access, Account, CanonicalName, Credential, Feature, Grant, Rejection, Scope, TokenHash,
@@ -116,7 +116,7 @@ pub(super) async fn find_reader(
 fn find_now(app: &App, header: &HeaderValue) -> Option<(TokenHash, PresentedCredential)> {
     let secret = secret_in(header.to_str().ok()?).ok()?;
     if is_identity_token(&secret) {
-        let job = app.authentication.issuers.verified(&secret)?;
+        let job = app.authentication.issuers.verified(&secret, app.cluster.time_ms())?;
         return Some((TokenHash(job.hash), trusted(app, &job).ok()?));
     }
     let fingerprint = Fingerprint::of(&secret);
@@ -179,7 +179,7 @@ pub(crate) fn grant_now<'a>(
     access: &'a Access,
 ) -> Result<Grant<'a>, Rejection> {
     let rules = &app.settings.domain.sign_in;
-    presented.credential.authenticate(&presented.account, access, rules, now_ms())
+    presented.credential.authenticate(&presented.account, access, rules, app.cluster.time_ms())
 }
 
 /// Returns whether this is the session of a person. The API does not accept them, so that no other site can use the browser for it.
@@ -206,7 +206,7 @@ pub(crate) async fn find_job(
     app: &App,
     token: &str,
 ) -> Result<(Arc<VerifiedToken>, PresentedCredential), ApiError> {
-    let job = app.authentication.issuers.verify(token).await?;
+    let job = app.authentication.issuers.verify(token, app.cluster.time_ms()).await?;
     let mut presented = trusted(app, &job);
     if presented.is_err() {
         // Another node may have just recorded the trusted pipeline.
@@ -234,7 +234,7 @@ fn trusted(app: &App, job: &VerifiedToken) -> Result<PresentedCredential, ApiErr
         let session = session_of(job, &trust.id);
         if let Some(session) = app.cluster.session(&trust.login, &session)? {
             let rules = &app.settings.domain.sign_in;
-            session.authenticate(&account, &access, rules, now_ms())?;
+            session.authenticate(&account, &access, rules, app.cluster.time_ms())?;
         }
         Ok(PresentedCredential {
             account,

@@ -72,7 +72,8 @@ pub(crate) fn old_token<'a>(
             return Ok(Some(OldToken::Ignored));
         };
         let client = parts.extensions.get::<ClientAddress>();
-        let verdict = tokens.check(credential, client.map(|it| it.network())).await;
+        let verdict =
+            tokens.check(credential, client.map(|it| it.network()), app.cluster.time_ms()).await;
         let label = match verdict {
             OldTokenStatus::Accepted => "old",
             OldTokenStatus::Refused | OldTokenStatus::Ended | OldTokenStatus::TooMany => "refused",

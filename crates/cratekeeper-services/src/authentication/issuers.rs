@@ -40,8 +40,12 @@ impl Issuers {
     }
 
     /// Verifies the identity token of a job.
-    pub async fn verify(&self, token: &str) -> Result<Arc<VerifiedToken>, IdentityFault> {
-        if let Some(verified) = self.verified(token) {
+    pub async fn verify(
+        &self,
+        token: &str,
+        now_ms: u64,
+    ) -> Result<Arc<VerifiedToken>, IdentityFault> {
+        if let Some(verified) = self.verified(token, now_ms) {
             return Ok(verified);
         }
         let Some(url) = unverified_issuer(token) else {
@@ -52,7 +56,7 @@ impl Issuers {
         let mut issuers = self.by_name.iter();
         let found = issuers.find(|(_, issuer)| issuer.url() == url);
         let (name, issuer) = found.ok_or_else(|| unknown_issuer(&url))?;
-        let verified = issuer.verify(token, &self.audiences).await;
+        let verified = issuer.verify(token, &self.audiences, now_ms).await;
         let outcome = match &verified {
             Ok(_) => "accepted",
             Err(IdentityFault::Invalid(_)) => "invalid",
@@ -64,10 +68,10 @@ impl Issuers {
     }
 
     /// Returns a token that this node has already verified. Never waits.
-    pub fn verified(&self, token: &str) -> Option<Arc<VerifiedToken>> {
+    pub fn verified(&self, token: &str, now_ms: u64) -> Option<Arc<VerifiedToken>> {
         let fingerprint = Fingerprint::of(token);
         let mut issuers = self.by_name.values();
-        issuers.find_map(|issuer| issuer.verified(&fingerprint, &self.audiences))
+        issuers.find_map(|issuer| issuer.verified(&fingerprint, &self.audiences, now_ms))
     }
 }
 

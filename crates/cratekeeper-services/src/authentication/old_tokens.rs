@@ -62,6 +62,7 @@ impl OldTokens {
         }
     }
 
+    /// Uses the clock of this machine, for commands that run without a cluster.
     pub fn have_ended(&self) -> bool {
         self.last_ms < now_ms()
     }
@@ -73,8 +74,13 @@ impl OldTokens {
     }
 
     /// Checks the value of an `Authorization` header.
-    pub async fn check(&self, credential: &HeaderValue, client: Client) -> OldTokenStatus {
-        if self.have_ended() {
+    pub async fn check(
+        &self,
+        credential: &HeaderValue,
+        client: Client,
+        time_ms: u64,
+    ) -> OldTokenStatus {
+        if self.last_ms < time_ms {
             return OldTokenStatus::Ended;
         }
         let hash = self.hash(credential);

@@ -4,7 +4,6 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use cratekeeper_backup::BackupStatusCache;
-use cratekeeper_base::now_ms;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{ClusterPage, ClusterState};
 use cratekeeper_services::app::App;
@@ -52,7 +51,7 @@ impl ClusterWatch {
     pub(super) async fn look(&self, app: &App) -> Result<(ClusterPage, ClusterState), ApiError> {
         let begun = Instant::now();
         let page = inspect(app, &self.backups).await?;
-        let state = page.state(now_ms());
+        let state = page.state(app.cluster.time_ms());
         self.keep(begun, state.clone());
         Ok((page, state))
     }

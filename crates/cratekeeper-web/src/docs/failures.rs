@@ -6,7 +6,6 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use cratekeeper_api::{Acknowledgment, DocsFailure};
-use cratekeeper_base::now_ms;
 use cratekeeper_domain::limits::DOCS_LOG_BYTES_MAX;
 use cratekeeper_domain::{Checksum, CrateName, Rejection, Version, is_hidden};
 use cratekeeper_http::error::ApiError;
@@ -70,7 +69,7 @@ pub(crate) async fn report(
         matches!(letter, '\n' | '\t') || !(letter.is_control() || is_hidden(letter))
     });
 
-    let record = json!({"time_ms": now_ms(), "log": log}).to_string();
+    let record = json!({"time_ms": app.cluster.time_ms(), "log": log}).to_string();
     let stored =
         app.store.docs_failure_records().put(&tarball.checksum.to_string(), record.into()).await;
     stored.map_err(|error| ApiError::disturbed("cannot write the log to blob storage", error))?;

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cratekeeper_base::now_ms;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Format, Namespace};
 use cratekeeper_http::error::ApiError;
@@ -68,7 +67,7 @@ fn unprotected(app: &App) -> Result<Vec<String>, ReadError> {
         let (upstream, format) = (mirror.name.as_str(), mirror.upstream.format());
         let mut rules = policy.rules.values();
         format.facts().is_in_osv
-            && !rules.any(|rule| rule.denies_malware_of(upstream, format, now_ms()))
+            && !rules.any(|rule| rule.denies_malware_of(upstream, format, app.cluster.time_ms()))
     };
     let mirrors = app.mirrors.all_public().filter(is_unprotected);
     Ok(mirrors.map(|it| it.name.to_string()).collect())

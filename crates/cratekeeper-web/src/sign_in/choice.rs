@@ -83,7 +83,7 @@ async fn confirm(
     answer: Attempt,
 ) -> Result<Response, ApiError> {
     let sign_in = visit.app.authentication.sign_in.as_ref().ok_or_else(no_provider)?;
-    let (provider_url, pending) = sign_in.provider.begin().await?;
+    let (provider_url, pending) = sign_in.provider.begin(visit.now_ms()).await?;
     let page = ConfirmLoginPage { login, provider_url: &provider_url };
     let mut response = visit.answer(Ok(page.render(&visit.frame_before(&answer.next))));
     let attempts = attempts.with(Attempt { pending, ..answer });

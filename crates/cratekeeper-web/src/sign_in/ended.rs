@@ -26,7 +26,8 @@ pub(crate) async fn end_sessions(
     let app = &pages.app;
     let sign_in = app.authentication.sign_in.as_ref().ok_or_else(no_provider)?;
     let form = Form::read(app, &headers, body).await?;
-    let signed_out = sign_in.provider.signed_out(form.text("logout_token")).await;
+    let signed_out =
+        sign_in.provider.signed_out(form.text("logout_token"), app.cluster.time_ms()).await;
     // Providers expect 400 for a token that is not accepted.
     let (issuer, subject) = signed_out.map_err(|fault| match fault {
         IdentityFault::Invalid(_) => ApiError::invalid(fault.to_string()),

@@ -1,10 +1,11 @@
 //! `GET /login/done`: the provider sends the browser back, to any node. The node verifies the person, and begins a session.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::Response;
-use cratekeeper_base::{now_ms, random_bytes};
+use cratekeeper_base::random_bytes;
 use cratekeeper_cluster::{ExecuteError, Request};
 use cratekeeper_domain::{
     Account, AccountCommand, Actor, IdentityHash, Login, Rejection, RejectionKind, SessionCommand,
@@ -83,7 +84,7 @@ async fn sign_out_there(
     attempt: &Attempt,
 ) -> Result<Response, ApiError> {
     let code = visit.parameter("code");
-    let url = sign_in.provider.sign_out_url(&attempt.pending, code.as_deref());
+    let url = sign_in.provider.sign_out_url(&attempt.pending, code.as_deref(), visit.now_ms());
     let mut response = found(&Box::pin(url).await?)?;
     SIGNING_IN.delete(response.headers_mut(), &visit.app.settings.public_url)?;
     Ok(response)
@@ -130,7 +131,7 @@ async fn begin(
     query: Option<&str>,
 ) -> Result<Begun, Refusal> {
     let code = code(query)?;
-    let person = sign_in.provider.finish(&attempt.pending, &code).await?;
+    let person = sign_in.provider.finish(&attempt.pending, &code, app.cluster.time_ms()).await?;
     let identity = IdentityHash::of(&person.issuer, &person.subject);
     if !attempt.token.is_empty() && attempt.identity == identity.to_string() {
         let owner = Caller::with_token(app, &TokenText::parse(&attempt.token)?).await?;
@@ -172,7 +173,8 @@ async fn begin_session(
         let lacks_groups = rights.lack_groups;
         let begun = match login {
             Ok(login) => {
-                let command = command(sign_in, rights, &secret, identity, login, linked);
+                let command =
+                    command(lifetime_ms(app, sign_in), rights, &secret, identity, login, linked);
                 execute(app, command, deadline).await
             }
             Err(rejection) => Err(rejection.into()),
@@ -211,8 +213,15 @@ fn explain(mut rejection: Rejection, wanted: &str) -> Rejection {
     rejection
 }
 
+/// Returns when a new session begins and ends.
+fn lifetime_ms(app: &App, sign_in: &SignInSettings) -> Range<u64> {
+    let now_ms = app.cluster.time_ms();
+    let lasts_ms = u64::try_from(sign_in.session.as_millis()).unwrap_or(u64::MAX);
+    now_ms..now_ms.saturating_add(lasts_ms)
+}
+
 fn command(
-    sign_in: &SignInSettings,
+    lifetime_ms: Range<u64>,
     rights: Rights,
     secret: &TokenText,
     identity: IdentityHash,
@@ -222,12 +231,11 @@ fn command(
     if rights.groups.is_none() {
         tracing::info!(%login, "the provider has sent no groups of this person, so a sign-in changes neither role nor teams");
     }
-    let (hash, now_ms) = (secret.hash(), now_ms());
-    let lasts_ms = u64::try_from(sign_in.session.as_millis()).unwrap_or(u64::MAX);
+    let hash = secret.hash();
     SignIn {
-        session: SessionId::of(now_ms, &hash),
+        session: SessionId::of(lifetime_ms.start, &hash),
         hash,
-        expires_at_ms: now_ms.saturating_add(lasts_ms),
+        expires_at_ms: lifetime_ms.end,
         identity,
         login,
         linked,

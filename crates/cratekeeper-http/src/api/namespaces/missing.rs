@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use cratekeeper_api::{MissingNamespace, MissingNamespaces};
-use cratekeeper_base::now_ms;
 use cratekeeper_domain::{Access, Format, Namespace, PackageId, Policy};
 use cratekeeper_services::app::App;
 
@@ -61,7 +60,9 @@ fn recently_created(app: &App, lacking: &[PackageId]) -> Result<Vec<String>, Api
     for (created_ms, id) in created {
         let text = id.as_str();
         let mut above = text.match_indices('/').map(|(at, _)| &text[..at]);
-        if !above.any(|path| earlier.contains(path)) && now_ms() < created_ms + RECENT_MS {
+        if !above.any(|path| earlier.contains(path))
+            && app.cluster.time_ms() < created_ms + RECENT_MS
+        {
             recent.push(text.to_owned());
         }
         earlier.insert(match text.split_once('/') {

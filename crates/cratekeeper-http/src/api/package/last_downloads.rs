@@ -5,7 +5,6 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{LastDownloads, MissingNode};
-use cratekeeper_base::now_ms;
 use cratekeeper_cluster::QuestionError;
 use cratekeeper_domain::Timestamp;
 use cratekeeper_services::app::App;
@@ -45,7 +44,7 @@ pub(crate) async fn show(
         Ok(as_published(app, wanted)?)
     });
     let id = finding.await?;
-    let asked_at = Timestamp(now_ms());
+    let asked_at = Timestamp(app.cluster.time_ms());
     let collected = app.downloads.collect_last(&app.cluster, &id).await?;
     let missing = collected.missing.into_iter().map(|it| MissingNode {
         node: it.node,
