@@ -83,6 +83,32 @@ fn simulated_clusters_break_no_promise() {
     assert!(100.0 <= number("operations"), "{all}");
 }
 
+#[test]
+fn a_cluster_recovers_from_swapped_addresses() {
+    assert_checked("swapped addresses", "recoveries without a restart");
+}
+
+#[test]
+fn a_node_without_its_bucket_gives_way() {
+    assert_checked("bucket fails for one node", "takeovers from a node without its bucket");
+}
+
+/// Injects only this fault. Not every injection has its result checked, so this tries seeds until one has counted the check.
+fn assert_checked(fault: &str, check: &str) {
+    let first = prove_time().map_or(1, |_| seed(fault));
+    let is_checked = (first..first + 20).any(|seed| {
+        let output = Command::new(simulate())
+            .args(["--child", "--seed", &seed.to_string(), "--hours", "0.05", "--fault", fault])
+            .output()
+            .expect("it can be started");
+        let said = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.success(), "seed {seed}: {said}");
+        let outcome: Value = serde_json::from_str(&said).expect("it prints JSON");
+        outcome["counts"][check].as_u64() > Some(0)
+    });
+    assert!(is_checked, "no seed has counted {check}");
+}
+
 /// Weeks pass, with jumps of all clocks. So the leader cleans and sweeps, and at the end a backup is restored.
 #[test]
 fn cleaning_under_pushes_loses_nothing_named() {

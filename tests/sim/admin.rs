@@ -20,8 +20,8 @@ use crate::traffic::Traffic;
 use crate::wire::{ask, call};
 use crate::years::{self, Script};
 
-/// Time limit for a publish while one node, perhaps the leader, cannot be called.
-const REACH_WITHIN: Duration = Duration::from_secs(15);
+/// Time limit for a publish while one node, perhaps the leader, has a fault.
+pub(crate) const REACH_WITHIN: Duration = Duration::from_secs(15);
 
 /// A request of the harness.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(crate) enum Errand {
     Remove(u64),
     HandOver,
     Snapshot(String),
-    /// Check that a publish through each of these nodes succeeds soon, although another node cannot be called.
+    /// Check that a publish through each of these nodes succeeds soon, even if another node has a fault.
     Reach(Vec<String>),
     /// Publish at each of these nodes, and check that every other node shows the result.
     Prove(Vec<String>),
@@ -190,7 +190,7 @@ impl Admin {
         let reaching = self.until_it_succeeds(host, &publish);
         if timeout(REACH_WITHIN, reaching).await.is_err() {
             self.board.violation(format!(
-                "liveness: no publish at {host} for {REACH_WITHIN:?}, although only one node cannot be called"
+                "liveness: no publish at {host} for {REACH_WITHIN:?}, although at most one other node has a fault"
             ));
         }
     }

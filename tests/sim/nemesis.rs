@@ -1,11 +1,12 @@
 //! Injects faults: chooses one, lets it last, heals it, pauses, and chooses the next.
 
 mod complete;
+mod recovery;
 mod slowness;
 
 use std::time::Duration;
 
-use cratekeeper_cluster::simulation::{Calls, hang_calls, hang_disk, resume_calls};
+use cratekeeper_cluster::simulation::{Calls, correct_names, hang_calls, hang_disk, resume_calls};
 
 use crate::admin::Errand;
 use crate::dice::Dice;
@@ -27,6 +28,9 @@ enum Cure {
     ResumeDisk(usize),
     StoreBack,
     StoreMounted,
+    EndOutage(usize),
+    UsualStoreTrouble,
+    CorrectNames,
     /// Restarts all nodes, this one with a copy of its volume that was made earlier.
     PutCopyBack(usize),
     /// Restarts this node with the original tarball store.
@@ -43,6 +47,12 @@ enum Cure {
     ExpectTerm(u64),
     /// Checks that the others have taken over from this node.
     ExpectReplaced(usize),
+    /// Checks that all nodes except this one are ready.
+    ExpectOthersReady(usize),
+    /// Checks that this node is neither ready nor the leader, and that all others publish.
+    ExpectGivenWay(usize),
+    /// Checks that all nodes are ready and publish.
+    ExpectRecovered,
 }
 
 /// How long the observer looks closely after a fault or a cure.
@@ -75,6 +85,13 @@ impl Nemesis {
                 Cure::ExpectLeaderAfter(term) => slowness::expect_leader_after(stage, term),
                 Cure::ExpectTerm(term) => slowness::expect_term(stage, term),
                 Cure::ExpectReplaced(one) => slowness::expect_replaced(stage, one),
+                Cure::ExpectOthersReady(one) => {
+                    recovery::expect_ready(stage, Some(one));
+                    // This check is frequent, and observing closely is expensive.
+                    continue;
+                }
+                Cure::ExpectGivenWay(one) => recovery::expect_given_way(stage, one),
+                Cure::ExpectRecovered => recovery::expect_recovered(stage),
                 cure => apply(stage, &cure),
             }
             stage.board.observe(OBSERVED);
@@ -141,6 +158,8 @@ impl Nemesis {
             Fault::SlowFailover => return self.fail_over_slowly(stage),
             Fault::CommonPause => return self.pause_all(stage),
             Fault::HungDisk => self.hang_disk(stage, one),
+            Fault::SwappedAddresses => return self.swap_addresses(stage, until),
+            Fault::StoreFailsForOne => self.fail_store_for_one(stage, one),
             Fault::Restart => {
                 stage.nodes[one].lock().ask_to_stop();
                 self.cures.push((until + Duration::from_secs(5), Cure::PowerOn(one)));
@@ -263,10 +282,18 @@ fn apply(stage: &mut Stage, cure: &Cure) {
         Cure::ResumeDisk(one) => hang_disk(&stage.nodes[one].lock().volume, &[]),
         Cure::StoreBack => stage.store.away(false),
         Cure::StoreMounted => stage.store.unmounted(false),
+        Cure::EndOutage(one) => stage.store.end_outage(stage.sim.lookup(stage.name(one))),
+        Cure::UsualStoreTrouble => stage.store.trouble(stage.swarm.store_trouble),
+        Cure::CorrectNames => correct_names(),
         // Skip this restart, because no more faults are to be injected.
         Cure::PutCopyBack(_) | Cure::UseYoungCopy(..) => {}
         // It is too early for these checks.
-        Cure::ExpectLeaderAfter(_) | Cure::ExpectTerm(_) | Cure::ExpectReplaced(_) => {}
+        Cure::ExpectLeaderAfter(_)
+        | Cure::ExpectTerm(_)
+        | Cure::ExpectReplaced(_)
+        | Cure::ExpectOthersReady(_)
+        | Cure::ExpectGivenWay(_)
+        | Cure::ExpectRecovered => {}
         Cure::EndCopies => stage.remove_copies(),
     }
 }

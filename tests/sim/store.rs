@@ -3,6 +3,7 @@
 mod requests;
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -66,6 +67,13 @@ impl Trouble {
     }
 }
 
+/// How all requests of one node fail.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outage {
+    Refusal,
+    Hang,
+}
+
 /// The objects and the current faults of the store. They persist when the store's host restarts.
 pub(crate) struct Store {
     content: Mutex<Content>,
@@ -85,6 +93,7 @@ struct Mood {
     dice: Dice,
     probability: f64,
     away: bool,
+    outages: BTreeMap<IpAddr, Outage>,
     /// True while another, empty store is in its place.
     unmounted: bool,
     /// Number of injected faults by kind.
@@ -99,6 +108,7 @@ impl Store {
                 dice,
                 probability: 0.0,
                 away: false,
+                outages: BTreeMap::new(),
                 unmounted: false,
                 injected: BTreeMap::new(),
             }),
@@ -113,6 +123,18 @@ impl Store {
     /// Makes the store unavailable, or available again.
     pub(crate) fn away(&self, away: bool) {
         self.mood.lock().away = away;
+    }
+
+    pub(crate) fn begin_outage(&self, client: IpAddr, outage: Outage) {
+        self.mood.lock().outages.insert(client, outage);
+    }
+
+    pub(crate) fn end_outage(&self, client: IpAddr) {
+        self.mood.lock().outages.remove(&client);
+    }
+
+    fn outage(&self, client: IpAddr) -> Option<Outage> {
+        self.mood.lock().outages.get(&client).copied()
     }
 
     /// Replaces the store with an empty one, or restores it.
@@ -205,18 +227,18 @@ impl Store {
 pub(crate) async fn serve(store: Arc<Store>) -> turmoil::Result {
     let listener = TcpListener::bind("0.0.0.0:80").await?;
     loop {
-        let (stream, _) = listener.accept().await?;
+        let (stream, client) = listener.accept().await?;
         if store.mood.lock().away {
             continue;
         }
-        tokio::spawn(connection(store.clone(), stream));
+        tokio::spawn(connection(store.clone(), client.ip(), stream));
     }
 }
 
-async fn connection(store: Arc<Store>, stream: TcpStream) {
+async fn connection(store: Arc<Store>, client: IpAddr, stream: TcpStream) {
     let service = service_fn(move |request| {
         let store = store.clone();
-        async move { answer(&store, request).await }
+        async move { answer(&store, client, request).await }
     });
     // Ignore errors: the client may have disconnected, or the reply was lost on purpose.
     let _ = hyper::server::conn::http1::Builder::new()
@@ -235,7 +257,22 @@ impl std::fmt::Display for LostReply {
 
 impl std::error::Error for LostReply {}
 
-async fn answer(store: &Store, request: Request<Incoming>) -> Result<Response<Body>, LostReply> {
+async fn answer(
+    store: &Store,
+    client: IpAddr,
+    request: Request<Incoming>,
+) -> Result<Response<Body>, LostReply> {
+    match store.outage(client) {
+        Some(Outage::Refusal) => return Ok(error(403, "InvalidAccessKeyId")),
+        Some(Outage::Hang) => {
+            while store.outage(client) == Some(Outage::Hang) {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+            return Err(LostReply);
+        }
+        None => {}
+    }
+
     let trouble = store.draw();
     let refused = match trouble {
         Some(Trouble::InternalError) => Some((500, "InternalError")),

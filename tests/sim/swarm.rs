@@ -74,10 +74,14 @@ pub(crate) enum Fault {
     StoreUnmounted,
     /// One node restarts with a copy of the store. Then it returns to the original, or all nodes move to the copy.
     StoreMoves,
+    /// Nodes get each other's addresses, and names resolve to the old ones for a while.
+    SwappedAddresses,
+    /// The store refuses the requests of one node, or never answers them.
+    StoreFailsForOne,
 }
 
 impl Fault {
-    const ALL: [Fault; 27] = [
+    const COMMON: [Fault; 27] = [
         Fault::Crash,
         Fault::CrashAll,
         Fault::Partition,
@@ -107,11 +111,15 @@ impl Fault {
         Fault::HungDisk,
     ];
 
+    /// Faults that fewer seeds have. They are drawn with their own dice, so that one more does not change the other seeds.
+    const RARE: [Fault; 2] = [Fault::SwappedAddresses, Fault::StoreFailsForOne];
+
     /// Finds a fault by its name.
     pub(crate) fn named(name: &str) -> Result<Fault, String> {
-        let found = Fault::ALL.into_iter().find(|fault| fault.name() == name);
+        let faults = || Fault::COMMON.into_iter().chain(Fault::RARE);
+        let found = faults().find(|fault| fault.name() == name);
         found.ok_or_else(|| {
-            let all = Fault::ALL.map(Fault::name).join(", ");
+            let all = faults().map(Fault::name).collect::<Vec<_>>().join(", ");
             format!("there is no such fault; these are: {all}")
         })
     }
@@ -145,6 +153,8 @@ impl Fault {
             Fault::StoreAway => "tarball store away",
             Fault::StoreUnmounted => "tarball store not mounted, all restart",
             Fault::StoreMoves => "tarball store moves",
+            Fault::SwappedAddresses => "swapped addresses",
+            Fault::StoreFailsForOne => "bucket fails for one node",
         }
     }
 }
@@ -153,7 +163,9 @@ impl Swarm {
     /// Returns true if the tarball store has no faults. Recognizing an older copy of a volume requires a working store, because the
     /// necessary record is there.
     pub(crate) fn store_always_works(&self) -> bool {
-        self.store_trouble == 0.0 && !self.faults.contains(&Fault::StoreAway)
+        self.store_trouble == 0.0
+            && !self.faults.contains(&Fault::StoreAway)
+            && !self.faults.contains(&Fault::StoreFailsForOne)
     }
 
     pub(crate) fn has_packages(&self) -> bool {
@@ -196,10 +208,13 @@ impl Swarm {
         let snapshot_entries = *dice.pick(&[20, 60, 200, 1_000]);
         let latency_max = *dice.pick(&[10, 20, 60]);
         let sync_max = *dice.pick(&[0, 3, 10, 40]);
-        let mut faults: Vec<Fault> = Fault::ALL.into_iter().filter(|_| dice.chance(0.5)).collect();
+        let mut faults: Vec<Fault> =
+            Fault::COMMON.into_iter().filter(|_| dice.chance(0.5)).collect();
         if !faults.contains(&Fault::Crash) && dice.chance(0.7) {
             faults.push(Fault::Crash);
         }
+        let is_drawn = |fault: &Fault| Dice::new(seed, fault.name()).chance(0.25);
+        faults.extend(Fault::RARE.into_iter().filter(is_drawn));
         if !only.is_empty() {
             faults = only.to_vec();
         }

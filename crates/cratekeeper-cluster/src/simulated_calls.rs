@@ -1,5 +1,5 @@
 //! Calls between simulated nodes. They can hang although both nodes can still call others, as behind a firewall or a stuck proxy. Copies of
-//! nodes call only each other, as in a network of their own.
+//! nodes call only each other, as in a network of their own. A name can lead to the wrong node, as with stale DNS records.
 
 use std::collections::BTreeMap;
 use std::future::poll_fn;
@@ -17,6 +17,12 @@ static HANGING: Mutex<BTreeMap<(String, Calls), Vec<Waker>>> = Mutex::new(BTreeM
 
 /// The hosts that run copies. Each host has its own runtime.
 static COPIES: Mutex<Vec<Id>> = Mutex::new(Vec::new());
+
+/// The names that lead to another host, with that host.
+static STALE_NAMES: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
+
+/// How often each host has changed its address.
+static MOVES: Mutex<BTreeMap<String, u64>> = Mutex::new(BTreeMap::new());
 
 /// Calls of other nodes to one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +45,21 @@ pub fn resume_calls(host: &str, calls: Calls) {
     }
 }
 
+/// Gives `host` the address to which `name` resolves. Open connections to `host` break at their next use.
+pub fn reassign_address(name: &str, host: &str) {
+    STALE_NAMES.lock().insert(name.to_owned(), host.to_owned());
+    *MOVES.lock().entry(host.to_owned()).or_default() += 1;
+}
+
+/// From now on, new connections reach the right hosts. Open ones still lead to the wrong hosts.
+pub fn correct_names() {
+    STALE_NAMES.lock().clear();
+}
+
+fn count_moves(host: &str) -> u64 {
+    MOVES.lock().get(host).copied().unwrap_or_default()
+}
+
 /// Name of the host that runs the copy of a node.
 pub fn host_of_copy(node: &str) -> String {
     format!("copy-of-{node}")
@@ -59,23 +80,30 @@ pub(crate) struct Connection {
 pub(crate) struct Callee {
     host: String,
     entries: bool,
+    /// How often the host had changed its address when the name was resolved.
+    moves: u64,
 }
 
 impl Callee {
     /// Call this on the caller's host. `entries`: the connection replicates log entries.
     pub(crate) fn new(node: &str, entries: bool) -> Callee {
         let is_copy = COPIES.lock().contains(&Handle::current().id());
-        let host = if is_copy { host_of_copy(node) } else { node.to_owned() };
-        Callee { host, entries }
+        let name = if is_copy { host_of_copy(node) } else { node.to_owned() };
+        let host = STALE_NAMES.lock().get(&name).cloned().unwrap_or(name);
+        Callee { moves: count_moves(&host), host, entries }
     }
 
     pub(crate) async fn connect(self, port: u16) -> io::Result<Connection> {
-        poll_fn(|context| self.poll_answers(context)).await;
+        poll_fn(|context| self.poll_answers(context)).await?;
         let stream = TcpStream::connect((self.host.as_str(), port)).await?;
         Ok(Connection { stream, to: self })
     }
 
-    fn poll_answers(&self, context: &Context<'_>) -> Poll<()> {
+    fn poll_answers(&self, context: &Context<'_>) -> Poll<io::Result<()>> {
+        if self.moves != count_moves(&self.host) {
+            return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
+        }
+
         let mut hanging = HANGING.lock();
         for calls in [Calls::All, Calls::Entries] {
             if (calls == Calls::All || self.entries)
@@ -85,7 +113,7 @@ impl Callee {
                 return Poll::Pending;
             }
         }
-        Poll::Ready(())
+        Poll::Ready(Ok(()))
     }
 }
 
@@ -95,7 +123,7 @@ impl AsyncRead for Connection {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        std::task::ready!(self.to.poll_answers(context));
+        std::task::ready!(self.to.poll_answers(context))?;
         Pin::new(&mut self.stream).poll_read(context, buffer)
     }
 }
@@ -106,7 +134,7 @@ impl AsyncWrite for Connection {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        std::task::ready!(self.to.poll_answers(context));
+        std::task::ready!(self.to.poll_answers(context))?;
         Pin::new(&mut self.stream).poll_write(context, bytes)
     }
 

@@ -9,7 +9,10 @@ use crate::node::Node;
 use crate::raft::log_rows::read_ids;
 use crate::raft_types::LogId;
 
-pub use crate::simulated_calls::{Calls, call_only_copies, hang_calls, host_of_copy, resume_calls};
+pub use crate::simulated_calls::{
+    Calls, call_only_copies, correct_names, hang_calls, host_of_copy, reassign_address,
+    resume_calls,
+};
 pub use crate::simulated_disk::{
     Disk, DiskWork, disk, disk_begins_with, forget_disk, hang_disk, slow_disk, write_ahead_logs,
 };

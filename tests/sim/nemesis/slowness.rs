@@ -75,7 +75,7 @@ impl Nemesis {
     }
 
     /// Returns the leader and its term, if nothing is wrong and all nodes follow it.
-    fn find_undisputed_leader(&self, stage: &Stage) -> Option<(usize, u64)> {
+    pub(super) fn find_undisputed_leader(&self, stage: &Stage) -> Option<(usize, u64)> {
         let leads = |one: &usize| stage.view(*one).is_some_and(|view| view.leads);
         let leader = stage.running().into_iter().find(leads)?;
         let vote = stage.view(leader)?.vote;
