@@ -227,6 +227,86 @@ tests:
       - expr: count by (alertname) (ALERTS{alertname="CratekeeperNodeNotReady", alertstate="firing"})
         eval_time: 20m
         exp_samples: []
+  - name: "CratekeeperNodeGivesWay fires: an update has stopped at a node"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_gives_way{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '0x9 1x60'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperNodeGivesWay", alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - labels: '{alertname="CratekeeperNodeGivesWay"}'
+            value: 1
+  - name: "CratekeeperNodeGivesWay stays quiet: a node gives way for three minutes"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_gives_way{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '0x9 1x3 0x60'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperNodeGivesWay", alertstate="firing"})
+        eval_time: 13m
+        exp_samples: []
+  - name: "CratekeeperNodeFault fires: the bucket rejects a node's key"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_fault{kind="blob_reads", namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '0x9 1x60'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperNodeFault", alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - labels: '{alertname="CratekeeperNodeFault"}'
+            value: 1
+  - name: "CratekeeperNodeFault stays quiet: the bucket is down for three minutes"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_fault{kind="blob_reads", namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '0x9 1x3 0x60'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperNodeFault", alertstate="firing"})
+        eval_time: 13m
+        exp_samples: []
+  - name: "CratekeeperClockSkew fires: a clock is an hour ahead"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_clock_offset_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '3600x60'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperClockSkew", alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - labels: '{alertname="CratekeeperClockSkew"}'
+            value: 1
+  - name: "CratekeeperClockSkew fires: a clock is 30 seconds behind"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_clock_offset_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '-30x60'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperClockSkew", alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - labels: '{alertname="CratekeeperClockSkew"}'
+            value: 1
+  - name: "CratekeeperClockSkew stays quiet: a clock is synchronized five minutes after a reboot"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_clock_offset_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '3600x5 0x60'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperClockSkew", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+  - name: "CratekeeperClockSkew stays quiet: the clocks agree"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_clock_offset_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '0x60'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperClockSkew", alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
   - name: "CratekeeperRestarting fires: a node starts every ten minutes"
     interval: 1m
     input_series:

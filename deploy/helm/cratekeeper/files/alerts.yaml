@@ -39,6 +39,33 @@ groups:
           summary: A Cratekeeper node is running but not ready
           description: "{{ $labels.instance }} {{ $labels.pod }} has not been ready for 10 minutes."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-node-not-ready.md
+      - alert: CratekeeperNodeGivesWay
+        expr: cratekeeper_gives_way == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node has left its clients to the other nodes
+          description: "{{ $labels.instance }} {{ $labels.pod }} cannot do its work, and has given way to the other nodes for 5 minutes. An update stops at this node."
+          runbook_url: https://cratekeeper.example/runbooks/cratekeeper-node-gives-way.md
+      - alert: CratekeeperNodeFault
+        expr: cratekeeper_fault == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node cannot use its blob storage, replicate, or read its disk
+          description: "{{ $labels.instance }} {{ $labels.pod }} has had the fault {{ $labels.kind }} for 5 minutes. Requests can fail unless it gives way to other nodes."
+          runbook_url: https://cratekeeper.example/runbooks/cratekeeper-node-fault.md
+      - alert: CratekeeperClockSkew
+        expr: abs(cratekeeper_clock_offset_seconds) > 10
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clock of a node is wrong
+          description: "The clock of {{ $labels.instance }} {{ $labels.pod }} differs from the quorum's time by {{ $value | humanizeDuration }}."
+          runbook_url: https://cratekeeper.example/runbooks/cratekeeper-clock-skew.md
       - alert: CratekeeperTaskPanicking
         expr: increase(cratekeeper_task_panics_total[15m]) > 0
         for: 1m
