@@ -306,7 +306,7 @@ podDisruptionBudget:
   unhealthyPodEvictionPolicy: IfHealthyBudget
 
 update:
-  # -- How long a new pod must be ready before the next one is replaced, in seconds.
+  # -- How long a new pod must be ready before the next one is replaced, in seconds. Older Kubernetes releases ignore it, and wait only until the pod is ready.
   minReadySeconds: 10
   # -- Update only pods with this ordinal or a higher one, to test an upgrade on a few nodes.
   partition: 0
