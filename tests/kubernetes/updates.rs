@@ -4,11 +4,12 @@ use cratekeeper_tests::chart::released_chart;
 use cratekeeper_tests::{ImageContent, NpmPackage, Package, Wheel, figure};
 use rustix::process::Signal;
 
-use crate::harness::{GUIDE, NODES, Release, Traffic, eventually};
+use crate::harness::{GUIDE, NODES, Pod, Release, Traffic, block, eventually};
 use crate::images::{PREVIOUS_VERSION, VERSION};
 
 /// Retries of the Ingress controller would hide failures.
 pub(crate) const NO_RETRIES: &str = "--set ingress.traefikFailover=false";
+const UPGRADE_GUIDE: &str = "docs/operate/upgrade.md";
 
 scenario!(
     an_update_fails_no_request,
@@ -127,7 +128,7 @@ scenario!(
         wrong: r#"    secretKeyRef: {name: crates-s3, key: {{ $key | quote }}}
 - name: CRATEKEEPER_TARBALLS__ACCESS_KEY_ID
   value: {{ (lookup "v1" "Secret" $.Release.Namespace .).data | default dict | dig $key "" | b64dec | quote }}"#,
-        noticed: "requests have failed",
+        noticed: "rollout status",
     }
 );
 async fn new_credentials_for_the_bucket_fail_no_request(release: &Release) {
@@ -151,6 +152,65 @@ async fn new_credentials_for_the_bucket_fail_no_request(release: &Release) {
     traffic.continues(50).await;
     traffic.stop(release).await.assert_none_failed();
     release.healthy().await;
+}
+
+scenario!(
+    an_update_with_a_wrong_key_stops_at_the_first_pod,
+    "wrong-key",
+    Mistake {
+        file: "templates/_pod.tpl",
+        right: r#""path" "/readyz""#,
+        wrong: r#""path" "/metrics""#,
+        noticed: "is ready with a wrong key",
+    }
+);
+async fn an_update_with_a_wrong_key_stops_at_the_first_pod(release: &Release) {
+    release.install(NO_RETRIES).await;
+    let terminal = &release.terminal;
+    let others = &release.pods().await[..2];
+    let traffic = Traffic::start(release).await;
+
+    // A wrong value: the node signs with the key's ID instead of its secret.
+    release.upgrade("--set tarballs.s3.secretAccessKeyKey=access-key-id").await;
+    assert_update_stops(release, &traffic, others).await;
+    terminal.follow(UPGRADE_GUIDE, "helm rollback crates --namespace").await;
+    terminal.follow(UPGRADE_GUIDE, "delete pod").await;
+    release.healthy().await;
+
+    // A wrong Secret, which the other pods have mounted, too.
+    let mistyped =
+        block(GUIDE, "kubectl replace").replace("secret-access-key=…", "secret-access-key=typo");
+    release.run(&terminal.adapted(&mistyped)).await;
+    terminal.follow(GUIDE, "rollout restart").await;
+    assert_update_stops(release, &traffic, others).await;
+    terminal.follow(GUIDE, "kubectl replace").await;
+    terminal.follow(UPGRADE_GUIDE, "delete pod").await;
+    release.healthy().await;
+
+    traffic.continues(50).await;
+    let report = traffic.stop(release).await;
+    report.assert_none_failed();
+    figure("two updates with a wrong key, both undone", &report);
+}
+
+/// Panics unless the updated pod stays unready and logs why, while the others keep running.
+async fn assert_update_stops(release: &Release, traffic: &Traffic, others: &[Pod]) {
+    let (name, fault) = (format!("{NODES}-2"), "this node cannot reach its blob storage");
+    eventually("the log names the fault", 120, async || release.log(&name).await.contains(fault))
+        .await;
+
+    // About a minute, which is six times `minReadySeconds`.
+    for _ in 0..20 {
+        traffic.continues(30).await;
+        let pod = release.pod(&name).await;
+        assert!(!pod.ready, "{name} is ready with a wrong key");
+        assert_eq!(pod.restarts, 0, "{pod:?}");
+    }
+    release.assert_undisturbed(others).await;
+
+    let log = release.terminal.follow(UPGRADE_GUIDE, "crates logs").await;
+    let names_cause = |line: &str| line.contains(fault) && line.contains("access denied");
+    assert!(log.lines().any(names_cause), "the log does not name the cause: {log}");
 }
 
 scenario!(
