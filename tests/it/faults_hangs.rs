@@ -3,6 +3,7 @@
 mod clients;
 mod dns;
 mod hang;
+mod node_fault;
 mod site;
 
 use std::collections::BTreeSet;
@@ -14,6 +15,7 @@ use tokio::time::timeout;
 
 use self::clients::{COLUMNS, Clients};
 use self::hang::Hang;
+use self::node_fault::wait_for_no_faults;
 use self::site::Site;
 
 /// Time limit from the start of a hang until its row holds.
@@ -38,6 +40,9 @@ tests! {
     long_hangs_of_the_package_directory_match_the_table: PackageDisk;
     long_hangs_of_the_bucket_match_the_table: Bucket;
     long_hangs_of_dns_match_the_table: Dns;
+    long_bucket_faults_of_one_node_match_the_table: LeaderBucket, FollowerBucket;
+    long_packet_losses_of_one_node_match_the_table: LeaderPackets, FollowerPackets;
+    long_read_errors_of_one_node_match_the_table: LeaderReads, FollowerReads;
 }
 
 #[test]
@@ -90,6 +95,7 @@ async fn check(hangs: &[Hang]) {
         assert!(!row.alerts.is_empty() || firing.is_disjoint(&all_alerts), "{hang:?}: {firing:?}");
 
         site.cluster.wait_voters(3).await;
+        wait_for_no_faults(&site.cluster).await;
         clients.wait_for_recovery(&site).await;
     }
     site.cluster.one_history().await;
@@ -116,6 +122,9 @@ async fn observe(
     let results = clients.try_all(site, &uncached[1]).await;
     for node in site.nodes_except(hang.frozen_nodes()) {
         assert!(node.probe("/livez").await, "{hang:?}: {} would be restarted", node.name);
+    }
+    if let Some((_, place)) = hang.node_fault() {
+        assert!(!site.cluster.nodes[place].ready().await, "{hang:?}: it is ready again");
     }
     let after = Scrape::of(&site.cluster, hang.frozen_nodes()).await;
     (results, after.alerts_if_it_lasts(&before, &site.cluster.scratch))

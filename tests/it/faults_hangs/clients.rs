@@ -98,7 +98,10 @@ impl Clients {
 
     async fn publish(&self) -> Result<(), String> {
         let name = self.new_name();
-        self.publisher.library(&name, "1.0.0", "");
+        // With these, its log entry needs several packets.
+        let features: Vec<String> =
+            (0..100).map(|it| format!("optional-feature-{it} = []")).collect();
+        self.publisher.library(&name, "1.0.0", &format!("[features]\n{}", features.join("\n")));
         run(&self.publisher, &name, &["publish", "--no-verify", "--allow-dirty"]).await
     }
 }

@@ -7,6 +7,7 @@ use futures::future::join_all;
 use reqwest::Method;
 use serde_json::json;
 
+use super::node_fault::NodeFault;
 use super::site::{DISK_NODE, Site};
 
 /// Their log lines fill a pipe, and twice as many lookups would use up the 512 blocking threads of a node.
@@ -30,6 +31,12 @@ pub(super) enum Hang {
     Webhook,
     Log,
     Traces,
+    LeaderBucket,
+    FollowerBucket,
+    LeaderPackets,
+    FollowerPackets,
+    LeaderReads,
+    FollowerReads,
 }
 
 /// Ends a hang when it is dropped.
@@ -41,7 +48,7 @@ impl Drop for HangGuard<'_> {
     }
 }
 
-fn ended_by<'a>(end: impl FnOnce() + 'a) -> HangGuard<'a> {
+pub(super) fn ended_by<'a>(end: impl FnOnce() + 'a) -> HangGuard<'a> {
     HangGuard(Some(Box::new(end)))
 }
 
@@ -63,6 +70,12 @@ impl Hang {
             Hang::Webhook => "a webhook receiver",
             Hang::Log => "the reader of the logs",
             Hang::Traces => "the trace collector",
+            Hang::LeaderBucket => "the bucket, only for the leader",
+            Hang::FollowerBucket => "a follower's access to the bucket (refused)",
+            Hang::LeaderPackets => "the leader's large packets to peers (dropped)",
+            Hang::FollowerPackets => "a follower's large packets to peers (dropped)",
+            Hang::LeaderReads => "the leader's disk reads (I/O errors)",
+            Hang::FollowerReads => "a follower's disk reads (I/O errors)",
         }
     }
 
@@ -78,6 +91,19 @@ impl Hang {
             Hang::BothFollowers => &[1, 2],
             Hang::LeaderAndFollower => &[0, 1],
             _ => &[],
+        }
+    }
+
+    /// Returns the fault and the place of its node, if the row is about one node alone.
+    pub(super) fn node_fault(self) -> Option<(NodeFault, usize)> {
+        match self {
+            Hang::LeaderBucket => Some((NodeFault::HangingBucket, 0)),
+            Hang::FollowerBucket => Some((NodeFault::RefusingBucket, 1)),
+            Hang::LeaderPackets => Some((NodeFault::LargePackets, 0)),
+            Hang::FollowerPackets => Some((NodeFault::LargePackets, 1)),
+            Hang::LeaderReads => Some((NodeFault::TableReads, 0)),
+            Hang::FollowerReads => Some((NodeFault::TableReads, 1)),
+            _ => None,
         }
     }
 
@@ -122,6 +148,15 @@ impl Hang {
                 ended_by(|| receiver.reply(None))
             }
             Hang::Log => freeze(site.log_readers.iter().collect()),
+            Hang::LeaderBucket
+            | Hang::FollowerBucket
+            | Hang::LeaderPackets
+            | Hang::FollowerPackets
+            | Hang::LeaderReads
+            | Hang::FollowerReads => {
+                let (fault, place) = self.node_fault().expect("a fault of one node");
+                fault.begin(site, place).await
+            }
         }
     }
 
@@ -144,6 +179,16 @@ impl Hang {
                 assert_ne!(node.metric("cratekeeper_search_sequence").await, Some(0.0));
                 wait_until("it is not ready", async || !node.ready().await).await;
                 wait_for_failover(site, &[DISK_NODE]).await;
+            }
+            Hang::LeaderBucket
+            | Hang::FollowerBucket
+            | Hang::LeaderPackets
+            | Hang::FollowerPackets
+            | Hang::LeaderReads
+            | Hang::FollowerReads => {
+                let (fault, place) = self.node_fault().expect("a fault of one node");
+                fault.settle(cluster, place, uncached).await;
+                wait_for_failover(site, &[place]).await;
             }
             Hang::CacheDisk => {
                 let download = async |node: &Node| {

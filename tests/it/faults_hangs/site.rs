@@ -1,10 +1,11 @@
 //! Three nodes that require tokens, behind HAProxy, with everything that they wait for.
 
 use std::fs;
+use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
 
-use cratekeeper_tests::lab::SmallDisk;
+use cratekeeper_tests::lab::{self, FaultyStore, SmallDisk};
 use cratekeeper_tests::{
     Cluster, IdentityProvider, Node, Process, S3Server, Scratch, Store, Upstream, WebhookReceiver,
     signing_in,
@@ -22,6 +23,8 @@ pub(super) struct Site {
     pub(super) disk: Option<SmallDisk>,
     pub(super) cluster: Cluster,
     pub(super) s3: S3Server,
+    /// One for each node, if the bucket fails for single nodes.
+    pub(super) bucket_proxies: Vec<FaultyStore>,
     pub(super) named_bucket: Option<NamedBucket>,
     pub(super) upstream: Upstream,
     pub(super) provider: IdentityProvider,
@@ -29,6 +32,7 @@ pub(super) struct Site {
     pub(super) webhook: WebhookReceiver,
     pub(super) collector: WebhookReceiver,
     pub(super) log_readers: Vec<Process>,
+    _forwarder: Option<Process>,
 }
 
 impl Site {
@@ -44,15 +48,32 @@ impl Site {
         let disk =
             hangs.iter().any(|hang| hang.is_of_disk()).then(|| SmallDisk::mount(&volume, 8192));
 
-        let setup = signing_in(3, &provider)
+        let mut bucket_proxies = Vec::new();
+        if hangs.iter().any(|hang| matches!(hang, Hang::LeaderBucket | Hang::FollowerBucket)) {
+            for _ in 0..3 {
+                bucket_proxies
+                    .push(FaultyStore::in_front_of(&s3.endpoint(), Ipv4Addr::LOCALHOST).await);
+            }
+        }
+
+        let mut setup = signing_in(3, &provider)
             .balanced()
             .store(if hangs.contains(&Hang::PackageDisk) { Store::Disk } else { s3.store() })
             .set("registry.read_access", "authenticated")
             .set("upstream.crates-io", upstream.settings())
             .set("issuer.ci", issuer.issuer_settings())
             .set("webhook.ci", webhook.settings());
-        let mut log_readers = Vec::new();
+        if hangs.iter().any(|hang| matches!(hang, Hang::LeaderPackets | Hang::FollowerPackets)) {
+            setup = setup.in_networks(lab::bridge().expect("faults can be injected"));
+        }
+
+        let (mut log_readers, mut forwarder) = (Vec::new(), None);
         let configure = |cluster: &mut Cluster| {
+            if cluster.bridge.is_some() {
+                let urls =
+                    [s3.endpoint(), upstream.url(), provider.url(), issuer.url(), webhook.url()];
+                forwarder = Some(lab::forward_loopback(cluster, &urls));
+            }
             for (place, node) in cluster.nodes.iter_mut().enumerate() {
                 let on_disk = |name: &str| volume.join(name).display().to_string();
                 for hang in hangs {
@@ -62,6 +83,9 @@ impl Site {
                         }
                         Hang::CacheDisk => use_cache(node, &on_disk(&node.name)),
                         Hang::PackageDisk => node.set("tarballs.directory", on_disk("packages")),
+                        Hang::LeaderBucket | Hang::FollowerBucket => {
+                            node.set("tarballs.endpoint", bucket_proxies[place].endpoint())
+                        }
                         Hang::Dns => named_bucket.as_ref().expect("a named bucket").configure(node),
                         Hang::Log => log_readers.push(read_log(node, &cluster.scratch)),
                         Hang::Traces => export_traces(node, &collector),
@@ -76,6 +100,7 @@ impl Site {
             disk,
             cluster,
             s3,
+            bucket_proxies,
             named_bucket,
             upstream,
             provider,
@@ -83,6 +108,7 @@ impl Site {
             webhook,
             collector,
             log_readers,
+            _forwarder: forwarder,
         }
     }
 

@@ -41,10 +41,21 @@ pub fn sabotaged(inject: Inject) -> Vec<String> {
 
 /// Delays every sync of a running node, until the returned value is dropped.
 pub async fn slow_syncs(node: &Node, scratch: &Scratch, delay: Duration) -> Process {
-    let pid = node.process().pid().to_string();
     let trace = format!("trace={SYNCS}");
     let tamper = format!("inject={SYNCS}:delay_enter={}", delay.as_micros());
-    let arguments = ["-f", "-o", "/dev/null", "-e", &trace, "-e", &tamper, "-p", &pid];
+    attach(node, scratch, &["-e", &trace, "-e", &tamper]).await
+}
+
+/// Lets every read of a running node from this table fail with EIO, until the returned value is dropped.
+pub async fn failing_reads(node: &Node, scratch: &Scratch, table: &Path) -> Process {
+    let path = table.to_str().expect("UTF-8");
+    attach(node, scratch, &["-P", path, "-e", "trace=pread64", "-e", "inject=pread64:error=EIO"])
+        .await
+}
+
+async fn attach(node: &Node, scratch: &Scratch, options: &[&str]) -> Process {
+    let pid = node.process().pid().to_string();
+    let arguments = [options, &["-f", "-o", "/dev/null", "-p", &pid]].concat();
     let log = scratch.log(&format!("strace-{}", node.name));
     let tracer = Process::start("strace", Path::new("strace"), arguments, &log);
 

@@ -1,4 +1,4 @@
-//! Drops packets with iptables inside the networks: full and one-way partitions, single ports, and random loss.
+//! Drops packets with iptables inside the networks: full and one-way partitions, single ports, large packets, and random loss.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -37,6 +37,15 @@ impl Cut {
     pub fn one_way(from: &Namespace, at: &Namespace) -> Cut {
         let mut cut = Cut { rules: Vec::new() };
         cut.drop_all(from.address, at);
+        cut
+    }
+
+    /// Blocks packets above 1,400 bytes from `from` to `at`, as a wrong MTU does.
+    pub fn large_packets(from: &Namespace, at: &Namespace) -> Cut {
+        let from = from.address.to_string();
+        let mut cut = Cut { rules: Vec::new() };
+        // With segmentation offload, packets can be much larger than the MTU.
+        cut.add(at, &["-s", &from, "-m", "length", "--length", "1401:65535", "-j", "DROP"]);
         cut
     }
 

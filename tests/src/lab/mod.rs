@@ -8,10 +8,11 @@ mod cut;
 mod disk;
 mod length;
 mod link;
+mod loopback;
 mod narrow;
 mod object_store;
 
-pub use calls::{Inject, failing_log_writes, sabotaged, slow_syncs};
+pub use calls::{Inject, failing_log_writes, failing_reads, sabotaged, slow_syncs};
 pub(crate) use clock::FakeClock;
 pub use clock::{DAY, HOUR, MINUTE};
 pub use coverage::Coverage;
@@ -19,6 +20,7 @@ pub use cut::Cut;
 pub use disk::{DiskFreeze, SmallDisk};
 pub use length::{Seed, rounds};
 pub use link::{Link, Weather};
+pub use loopback::forward_loopback;
 pub use narrow::Narrow;
 pub use object_store::{FaultyStore, Mishap, PartsCall, StoreFault};
 
