@@ -162,7 +162,8 @@ const CLUSTER_LAYERS: Layers = Layers {
         "snapshot",
         "store",
         "delays raft_types",
-        "api net",
+        "api fitness net",
+        "condition",
         "disk_condition read_lease",
         "certificates clock disk_space identity",
         "log_index running_time simulated_calls simulated_disk",
@@ -175,7 +176,7 @@ const PEER_LAYERS: Layers = Layers {
     lines: &[
         "server",
         "admission execution",
-        "downloads forward slow_disks",
+        "downloads forward probes slow_disks",
         "client",
         "append commands forward_encoding snapshot",
         "dial host peers",

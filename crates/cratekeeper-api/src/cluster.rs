@@ -81,6 +81,11 @@ pub struct Member {
     pub ready: Option<bool>,
     /// True if the member is about to stop.
     pub draining: bool,
+    /// The worst fault of the member: `blob_writes`, `blob_reads`, `replication` or `disk_reads`. Null if none is known.
+    pub fault: Option<String>,
+    /// True if the member leaves its clients to others, because of a fault or its disk.
+    #[serde(default)]
+    pub gives_way: bool,
     /// Release that the member runs, or null if unknown.
     pub release: Option<String>,
     /// Highest feature level that the member supports, or null if unknown.

@@ -142,6 +142,8 @@ pub struct NodeOptions {
     /// History of a backup, with which a new cluster begins. `None` means an empty history.
     pub restore: Option<Restore>,
     pub settings: Settings,
+    /// Hash of the settings that all nodes should share.
+    pub config_hash: String,
     pub raft: RaftOptions,
     /// After this time without contact with a quorum, a node no longer knows which tokens are valid; see `Cluster::knows_tokens`.
     pub token_trust: Duration,
@@ -566,6 +568,11 @@ pub struct MemberStatus {
     pub free_disk_bytes: Option<u64>,
     /// `Working` if unknown.
     pub disk: crate::disk_condition::DiskCondition,
+    pub diagnosis: crate::condition::Diagnosis,
+    /// See `NodeOptions::config_hash`. Only those of one release can be compared.
+    pub config_hash: Option<String>,
+    /// How far its clock is ahead of a quorum's. 0 if the difference is small or unknown.
+    pub clock_offset_seconds: i64,
     /// When the first of the node's certificates expires, in milliseconds since 1970. `None` without TLS, and if unknown.
     pub certificate_expires_at_ms: Option<u64>,
 }

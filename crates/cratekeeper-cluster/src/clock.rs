@@ -16,6 +16,15 @@ pub(crate) fn differ(one_ms: u64, other_ms: u64) -> bool {
     millis(TOLERANCE) < one_ms.abs_diff(other_ms)
 }
 
+/// How far a clock is ahead of the time of a quorum. 0 within the tolerance.
+pub(crate) fn offset_seconds(clock_ms: u64, agreed_ms: u64) -> i64 {
+    if differ(clock_ms, agreed_ms) {
+        clock_ms.wrapping_sub(agreed_ms).cast_signed() / 1000
+    } else {
+        0
+    }
+}
+
 /// The time of a quorum, as this node last learned it. It advances with the monotonic clock.
 #[derive(Debug, Default)]
 pub(crate) struct QuorumClock(Mutex<Option<(u64, Instant)>>);

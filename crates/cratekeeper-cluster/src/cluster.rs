@@ -142,7 +142,7 @@ impl Cluster {
     /// The time by which this node decides, in milliseconds since the Unix epoch. It is that of a quorum, unless this node has had no
     /// leader for a minute.
     pub fn time_ms(&self) -> u64 {
-        self.node.decision_time_ms()
+        self.node.state().clock.now_ms()
     }
 
     /// Like [`Cluster::time_ms`], but `None` while this node has only its own clock.

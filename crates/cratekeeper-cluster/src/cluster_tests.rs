@@ -102,6 +102,7 @@ impl Place {
             Start::Join { cluster: None, peers: vec![self.addresses[0].clone()] }
         };
         NodeOptions {
+            config_hash: String::new(),
             data_dir: self.data_dir(node),
             peer_listen: self.addresses[node].parse().expect("an address"),
             peer_address: self.addresses[node].clone(),

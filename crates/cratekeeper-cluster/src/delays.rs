@@ -33,6 +33,8 @@ struct History {
     running_since: Instant,
     /// This node starts no election before this time.
     quiet_until: Instant,
+    /// See `resign`.
+    resigned_until: Instant,
     /// Only the first pause since a leader was last heard begins a time without elections. Otherwise, a busy machine would never hold an election.
     has_paused: bool,
     /// When a quorum last confirmed this node. `None` during an outage.
@@ -72,6 +74,7 @@ impl Delays {
                 ticked: None,
                 running_since: now,
                 quiet_until: now,
+                resigned_until: now,
                 has_paused: false,
                 progressed: None,
                 waited: None,
@@ -92,7 +95,22 @@ impl Delays {
 
     /// Records a heartbeat of a leader with a quorum.
     pub(crate) fn note_leader(&self) {
-        self.with_history(|history| history.has_paused = false);
+        self.with_history(|history| {
+            history.has_paused = false;
+            history.resigned_until = Instant::now();
+        });
+    }
+
+    /// Withholds all of Raft's calls until the others have had time for several elections. This node must not campaign either, because it would
+    /// win with its longer log.
+    pub(crate) fn resign(&self) {
+        self.with_history(|history| {
+            history.resigned_until = Instant::now() + self.election_max * 8
+        });
+    }
+
+    pub(crate) fn has_resigned(&self) -> bool {
+        self.with_history(|history| Instant::now() < history.resigned_until)
     }
 
     /// Records that a quorum has confirmed this node, however slowly.

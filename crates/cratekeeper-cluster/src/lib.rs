@@ -12,9 +12,13 @@ mod clock;
 mod cluster;
 #[cfg(test)]
 mod cluster_tests;
+mod condition;
 mod delays;
 mod disk_condition;
 mod disk_space;
+mod fitness;
+#[cfg(test)]
+mod fitness_tests;
 mod identity;
 #[cfg(test)]
 mod image_tests;
@@ -45,6 +49,7 @@ mod version_log_tests;
 
 pub use api::*;
 pub use cluster::{Cluster, rebuild};
+pub use condition::{Diagnosis, Fault};
 pub use disk_condition::DiskCondition;
 pub use leader_task::{LeaderTask, LeaderTurn, Timer};
 pub use node::offline::{EntryId, StoppedNode, VolumeReport};

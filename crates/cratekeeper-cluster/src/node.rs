@@ -16,6 +16,7 @@ pub(crate) mod enter;
 pub(crate) mod execute;
 pub(crate) mod feature_level;
 pub(crate) mod gauges;
+mod give_way;
 pub(crate) mod health;
 pub(crate) mod invite;
 pub(crate) mod join;
@@ -37,6 +38,7 @@ pub(crate) mod read;
 pub(crate) mod readiness;
 pub(crate) mod removal;
 pub(crate) mod removal_notice;
+mod replication_checks;
 pub(crate) mod restore;
 pub(crate) mod scrub;
 pub(crate) mod shared_store;
@@ -83,7 +85,7 @@ use crate::raft::state_machine::StateMachine;
 use crate::raft_types;
 use crate::read_lease::ReadLease;
 use crate::snapshot::Snapshots;
-use crate::store::FirstCorruption;
+use crate::store::ReadFailures;
 use crate::store::{State, background_error};
 use cratekeeper_base::with_causes;
 
@@ -102,8 +104,8 @@ pub(crate) struct Node {
     dialer: Dialer,
     reports: watch::Sender<AppliedReport>,
     lanes: lanes::Lanes,
-    /// Corruption found while reading the Raft log.
-    log_damage: FirstCorruption,
+    /// What has failed while reading the Raft log.
+    log_failures: ReadFailures,
     health: Health,
     /// Why this node is not in its cluster yet.
     waiting: Mutex<Option<String>>,
@@ -273,17 +275,22 @@ impl Node {
 
     /// Corruption found so far while reading the stores.
     pub(crate) fn damage(&self) -> Option<String> {
-        let of_log = || Some(format!("the Raft log: {}", self.log_damage.found()?));
+        let of_log = || Some(format!("the Raft log: {}", self.log_failures.corruption()?));
         let of_state = || Some(format!("the state: {}", self.state.damage()?));
         of_log().or_else(of_state)
+    }
+
+    /// The last I/O error while reading the stores, unless a scrub has passed since then.
+    pub(crate) fn read_error(&self) -> Option<String> {
+        self.log_failures.io_error().or_else(|| self.state.live().failures().io_error())
     }
 
     /// Returns the error if a flush or compaction of one of the stores has failed. Also records the error if it is corruption.
     pub(crate) fn meet_background_errors(&self) -> io::Result<()> {
         let live = self.state.live();
-        background_error(live.raw()).inspect_err(|error| live.corruption().note(error))?;
+        background_error(live.raw()).inspect_err(|error| live.failures().note(error))?;
         match self.log_database() {
-            Some(log) => background_error(&log).inspect_err(|error| self.log_damage.note(error)),
+            Some(log) => background_error(&log).inspect_err(|error| self.log_failures.note(error)),
             None => Ok(()),
         }
     }
@@ -302,13 +309,14 @@ impl Node {
     /// Progress and condition of this node at this moment.
     pub(crate) fn own_report(&self) -> AppliedReport {
         let progress = *self.state.progress().borrow();
-        let reported = *self.reports.borrow();
+        let reported = self.reports.borrow().clone();
         AppliedReport {
             applied_index: progress.applied,
             sequence: progress.sequence,
             ready: self.readiness().ready,
             draining: self.health.is_draining(),
             disk: self.health.disk(),
+            diagnosis: self.health.diagnosis(),
             cannot_call_leader: self.cannot_call_leader(),
             ..reported
         }
@@ -317,7 +325,7 @@ impl Node {
     /// Reports the progress and the readiness of this node to the leader.
     pub(crate) fn report(&self) {
         let report = self.own_report();
-        self.reports.send_if_modified(|current| std::mem::replace(current, report) != report);
+        self.reports.send_if_modified(|current| std::mem::replace(current, report) != *current);
     }
 
     /// Returns when the state here has reached `sequence`, or at `deadline`.

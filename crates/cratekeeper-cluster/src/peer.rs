@@ -1,7 +1,7 @@
 //! Communication between nodes, over gRPC. Each layer uses only those below it:
 //!
 //! 1. `server` answers calls, with `admission` for joining nodes and `execution` for forwarded commands.
-//! 2. `forward`, `downloads` and `slow_disks` make the calls that are not openraft's own.
+//! 2. `forward`, `downloads`, `probes` and `slow_disks` make the calls that are not openraft's own.
 //! 3. `client` is openraft's network.
 //! 4. `append`, `commands` and `snapshot` are the three kinds of streams. `forward_encoding` has the messages of forwarded calls.
 //! 5. `host` is what the service needs from this node, and `peers` what a leader knows about the others.
@@ -25,6 +25,7 @@ mod newest_vote;
 mod peers;
 #[cfg(test)]
 mod peers_tests;
+mod probes;
 mod refusals;
 mod reports;
 mod server;

@@ -70,7 +70,7 @@ pub(crate) use append::{AppendOutcome, append};
 pub(crate) use crate_package::crate_as_package;
 pub(crate) use database::{Database, background_error, chain_hash_at, opening_error};
 pub(crate) use entry_check::{catch_defect, check_entry};
-pub(crate) use error::{FirstCorruption, StorageError, is_damage, missing_event, too_new};
+pub(crate) use error::{ReadFailures, StorageError, is_damage, missing_event, too_new};
 pub(crate) use families::{Family, META_APPLIED, META_MEMBERSHIP, STATE_FORMAT, removed_node};
 pub(crate) use folded::FoldedStream;
 pub(crate) use generation::{Generation, sync_directory, sync_tree, write_durably};

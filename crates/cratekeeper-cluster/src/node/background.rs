@@ -14,6 +14,7 @@ use crate::api::Failure;
 use crate::node::Node;
 use crate::node::disk_watch;
 use crate::node::elections;
+use crate::node::give_way;
 use crate::node::missing_rows;
 use crate::node::missing_voters;
 use crate::node::quorum_contact;
@@ -39,7 +40,7 @@ pub(crate) fn start(node: &Arc<Node>) {
     node.keep_running("watch contact", quorum_contact::watch_lease(node.clone()));
     node.keep_running("keep asking", quorum_contact::maintain_lease(node.clone()));
     node.keep_running("watch the disk", disk_watch::watch_room(node.clone()));
-    node.keep_running("give way", disk_watch::give_way(node.clone()));
+    node.keep_running("give way", give_way::keep_deciding(node.clone()));
     node.keep_running("report", report(node.clone()));
     node.keep_running("watch Raft", watch_raft(node.clone()));
     node.keep_running("look after members", look_after_members(node.clone()));
@@ -216,7 +217,7 @@ async fn watch_membership(node: Arc<Node>) {
     }
 }
 
-/// Compares the history with the leader's, and on the leader the clocks of all nodes.
+/// Compares the history with the leader's, and on the leader the clocks of all nodes. Also tests the network.
 async fn compare(node: Arc<Node>) {
     let mut warnings = BTreeSet::new();
     let mut ticks = interval(COMPARE_INTERVAL);
@@ -228,5 +229,6 @@ async fn compare(node: Arc<Node>) {
         }
         node.compare_history().await;
         node.compare_clocks(&mut warnings);
+        node.stopping.run_until_cancelled(node.check_large_messages()).await;
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use crate::api::ExecuteError;
-use crate::clock::{differ, now_ms};
+use crate::clock::{differ, now_ms, offset_seconds};
 use crate::node::{JoinedNode, Node};
 use crate::peer::CallError;
 
@@ -92,25 +92,28 @@ impl Node {
         *known = found.into_keys().collect();
     }
 
+    /// See `MemberStatus::clock_offset_seconds`. Only the leader knows the clocks of other nodes.
+    pub(crate) fn clock_offset_seconds(&self, member: &JoinedNode, node: u64) -> i64 {
+        let (own_ms, time_ms) = (now_ms(), self.decision_time_ms());
+        let is_own = node == member.identity.node;
+        let clock_ms = if is_own { Some(own_ms) } else { member.peers.clocks.read(node, time_ms) };
+        clock_ms.map_or(0, |clock_ms| offset_seconds(clock_ms, time_ms))
+    }
+
     /// Returns what is wrong, and by how many seconds.
     fn wrong_clocks(&self, member: &JoinedNode) -> BTreeMap<String, u64> {
         let mut wrong = BTreeMap::new();
         let Some(time_ms) = member.time_ms() else {
             return wrong;
         };
-        let own_ms = now_ms();
         for (node, at) in member.members() {
-            let clock_ms = if node == member.identity.node {
-                Some(own_ms)
-            } else {
-                member.peers.clocks.read(node, own_ms)
-            };
-            if let Some(clock_ms) = clock_ms.filter(|clock_ms| differ(*clock_ms, time_ms)) {
+            let offset = self.clock_offset_seconds(member, node);
+            if offset != 0 {
                 let what = format!(
                     "the clock of node {node} (`{}`) differs from those of a majority; check its time synchronization",
                     at.name
                 );
-                wrong.insert(what, clock_ms.abs_diff(time_ms) / 1000);
+                wrong.insert(what, offset.unsigned_abs());
             }
         }
         let newest_ms = self.state.live().head().map_or(0, |head| head.time_ms);

@@ -1,13 +1,13 @@
 //! Prepares a node to stop: waits until the others have a quorum without it, and transfers the leadership to one of them.
 
-use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::api::{ClusterStatus, MemberRole, MembershipError};
-use crate::disk_condition::DiskCondition;
+use crate::fitness::{Memory, decide};
+use crate::node::give_way::report_in;
 use crate::node::{JoinedNode, Node};
 use crate::peer::CallError;
 
@@ -18,8 +18,6 @@ const REPORTED_WITHIN: Duration = Duration::from_secs(1);
 /// Only a node that has reported within this time can become the leader.
 const RESPONDED_WITHIN: Duration = Duration::from_secs(2);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// A voter that lags more than this would have to catch up before it could confirm new entries.
-const LAG_ENTRIES_MAX: u64 = 1_000;
 
 impl Node {
     /// See `Cluster::begin_drain`.
@@ -47,9 +45,9 @@ impl Node {
         let since = deadline.checked_sub(REPORTED_WITHIN).map_or(began, |since| since.min(began));
         loop {
             let missing = match self.ask_status(member, since).await {
-                Some(status) => match fit_without(me, &status) {
-                    fit if quorum <= fit => return Ok(()),
-                    fit => format!(
+                Some(status) => match self.too_few_remain(member, &status) {
+                    None => return Ok(()),
+                    Some(fit) => format!(
                         "without this node, only {fit} of {} voters are ready, but {quorum} are required",
                         voters.len()
                     ),
@@ -61,6 +59,13 @@ impl Node {
             }
             sleep_until(deadline.min(Instant::now() + STATUS_INTERVAL)).await;
         }
+    }
+
+    fn too_few_remain(&self, member: &JoinedNode, status: &ClusterStatus) -> Option<usize> {
+        let others =
+            status.members.iter().filter(|it| it.role == MemberRole::Voter && !it.this_node);
+        let reports = others.filter_map(report_in).collect();
+        decide(self.survey(member, reports), Memory::default()).too_few_remain
     }
 
     /// The status from the leader, which hears from all nodes. If this node leads, other nodes are ready only if they have reported `since` then.
@@ -76,7 +81,6 @@ impl Node {
                     let peer = member.peers.get(other.node);
                     if peer.is_none_or(|peer| peer.heard < since) {
                         other.ready = None;
-                        other.draining = false;
                     }
                 }
                 Some(status)
@@ -105,7 +109,7 @@ impl Node {
         }
     }
 
-    /// Called on the leader. Transfers the leadership to `to`, or to the voter that is most caught up. Returns the new leader.
+    /// Called on the leader. Transfers the leadership to `to`, or to the best voter. Returns the new leader.
     pub(crate) async fn hand_over_here(
         self: &Arc<Node>,
         to: Option<u64>,
@@ -159,34 +163,18 @@ impl Node {
             sleep_until(Instant::now() + RETRY_INTERVAL).await;
         }
 
-        let disk = member.peers.get(to).map(|peer| peer.report.disk);
-        match disk.filter(|disk| *disk > self.health.disk()).and_then(DiskCondition::problem) {
-            Some(problem) => {
-                Err(MembershipError::Refused(format!("the disk of node {to} {problem}")))
-            }
-            None => Ok(to),
-        }
+        let is_worse_off = self.decide_as_leader(member).worse_off.contains(&to);
+        let problem = member.peers.get(to).filter(|_| is_worse_off).and_then(|peer| {
+            let of_disk =
+                peer.report.disk.problem().map(|it| format!("the disk of node {to} {it}"));
+            of_disk.or(peer.report.diagnosis.fault.map(|fault| format!("node {to} {fault}")))
+        });
+        problem.map_or(Ok(to), |problem| Err(MembershipError::Refused(problem)))
     }
 
-    /// The voter that is most caught up.
     fn best_successor(&self, member: &JoinedNode) -> Result<u64, MembershipError> {
-        let (voters, matched) = (member.voters(), member.matched());
-        let others = voters
-            .into_iter()
-            .filter(|voter| *voter != member.identity.node && self.responds(member, *voter));
-        // Prefer a node that is ready, not draining, and has a good disk. Any other would soon have to transfer the leadership again.
-        let best = others.max_by_key(|voter| {
-            let report = member.peers.get(*voter).map(|peer| peer.report);
-            let stays = report.is_some_and(|report| report.ready && !report.draining);
-            let disk = report.map(|report| report.disk).unwrap_or_default();
-            (
-                disk <= DiskCondition::Low,
-                stays,
-                Reverse(disk),
-                matched.get(voter).copied().unwrap_or_default(),
-            )
-        });
-        best.ok_or_else(|| {
+        let mut successors = self.decide_as_leader(member).successors.into_iter();
+        successors.find(|voter| self.responds(member, *voter)).ok_or_else(|| {
             MembershipError::Refused(
                 "no other voter responds, so leadership stays on this node".to_owned(),
             )
@@ -244,89 +232,5 @@ impl JoinedNode {
             }
         }
         None
-    }
-}
-
-/// Counts the other voters that can form a quorum without this node. If several nodes drain at the same time, the one with the lowest id
-/// stops first. It can count the others, because they wait for it.
-fn fit_without(me: u64, status: &ClusterStatus) -> usize {
-    // If all disks are low on space, a restart with larger volumes must not wait.
-    let own = status.members.iter().find(|it| it.node == me).map(|it| it.disk);
-    let worst = own.unwrap_or_default().min(DiskCondition::Low);
-    let others = status.members.iter().filter(|other| other.node != me && other.disk <= worst);
-    others
-        .filter(|other| {
-            let stays = other.ready == Some(true) || (other.draining && me < other.node);
-            let close = other.lag_entries.is_some_and(|lag| lag <= LAG_ENTRIES_MAX);
-            other.role == MemberRole::Voter && stays && close
-        })
-        .count()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::api::MemberStatus;
-
-    fn member(node: u64, ready: bool, draining: bool, lag: u64) -> MemberStatus {
-        MemberStatus {
-            node,
-            name: String::new(),
-            address: String::new(),
-            role: MemberRole::Voter,
-            leader: false,
-            this_node: false,
-            sequence: None,
-            lag_entries: Some(lag),
-            ready: Some(ready),
-            draining,
-            release: None,
-            feature_level_max: None,
-            free_disk_bytes: None,
-            disk: DiskCondition::Working,
-            certificate_expires_at_ms: None,
-        }
-    }
-
-    fn status(members: Vec<MemberStatus>) -> ClusterStatus {
-        ClusterStatus {
-            cluster: String::new(),
-            history: String::new(),
-            node: 1,
-            leader: None,
-            term: 1,
-            sequence: 0,
-            chain: String::new(),
-            feature_level: 2,
-            last_log: 0,
-            applied: 0,
-            snapshot: None,
-            purged: None,
-            members,
-        }
-    }
-
-    #[test]
-    fn only_ready_voters_that_do_not_lag_count() {
-        let reader = MemberStatus { role: MemberRole::Reader, ..member(5, true, false, 0) };
-        let seen = status(vec![
-            member(1, false, true, 0),
-            member(2, true, false, 3),
-            member(3, true, false, 5_000),
-            member(4, false, false, 0),
-            reader,
-        ]);
-        assert_eq!(fit_without(1, &seen), 1);
-    }
-
-    #[test]
-    fn two_draining_nodes_leave_one_after_the_other() {
-        let seen = status(vec![
-            member(1, false, true, 0),
-            member(2, false, true, 0),
-            member(3, true, false, 0),
-        ]);
-        assert_eq!(fit_without(1, &seen), 2, "it counts on the one that waits");
-        assert_eq!(fit_without(2, &seen), 1, "it waits for the one that goes");
     }
 }

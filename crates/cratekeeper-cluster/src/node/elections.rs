@@ -9,13 +9,11 @@ use openraft::async_runtime::WatchReceiver;
 
 use tokio::time::{Instant, sleep};
 
+use crate::fitness::Backoff;
 use crate::node::{JoinedNode, Node};
 
 const COMPLAINTS_INTERVAL: Duration = Duration::from_millis(500);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
-/// Minimum time between two transfers because of complaints. It doubles each time, in case all nodes have the same problem.
-const HAND_OVER_INTERVAL: Duration = Duration::from_secs(10);
-const HAND_OVER_INTERVAL_MAX: Duration = Duration::from_secs(600);
 
 /// The last leader, and the last election of this node.
 #[derive(Debug, Default)]
@@ -67,42 +65,20 @@ pub(crate) async fn count(node: Arc<Node>) {
     }
 }
 
-/// When leadership was last transferred because of complaints.
-#[derive(Debug, Default)]
-struct LastComplaint {
-    last: Option<Instant>,
-    pause: Duration,
-}
-
-impl LastComplaint {
-    /// Returns whether to transfer the leadership now.
-    fn permits(&mut self, now: Instant) -> bool {
-        let since = self.last.map(|last| now.duration_since(last));
-        if since.is_some_and(|since| since < self.pause) {
-            return false;
-        }
-        let again = since.is_some_and(|since| since < HAND_OVER_INTERVAL_MAX);
-        self.pause =
-            if again { (self.pause * 2).min(HAND_OVER_INTERVAL_MAX) } else { HAND_OVER_INTERVAL };
-        self.last = Some(now);
-        true
-    }
-}
-
 /// Transfers the leadership if most voters cannot call this leader. Its heartbeats arrive, so they elect no other one, but no change
 /// succeeds through them.
 pub(crate) async fn heed_complaints(node: Arc<Node>) {
     let Some(member) = node.member() else { return };
-    let mut last = LastComplaint::default();
+    let mut backoff = Backoff::default();
     loop {
         tokio::select! {
             () = node.stopping.cancelled() => return,
             () = sleep(COMPLAINTS_INTERVAL) => {}
         }
-        let Some(next) = member.best_of_complaining_quorum() else {
+        let Some(next) = node.best_of_complaining_quorum(member) else {
             continue;
         };
-        if last.permits(Instant::now()) {
+        if backoff.permits(Instant::now()) {
             let address = &node.options.peer_address;
             tracing::warn!(
                 next,
@@ -116,41 +92,23 @@ pub(crate) async fn heed_complaints(node: Arc<Node>) {
     }
 }
 
-impl JoinedNode {
-    /// Returns the most complete voter that cannot call this leader. The next leader has to find a quorum without this node, so `None`
-    /// unless those voters are one.
-    fn best_of_complaining_quorum(&self) -> Option<u64> {
-        if !self.leads() {
+impl Node {
+    /// Returns the best voter that cannot call this leader. The next leader has to find a quorum without this node, so `None` unless those
+    /// voters are one.
+    fn best_of_complaining_quorum(&self, member: &JoinedNode) -> Option<u64> {
+        if !member.leads() {
             return None;
         }
-        let complains = |voter: &&u64| {
-            let peer = self.peers.get(**voter);
-            peer.is_some_and(|peer| peer.connected && peer.report.cannot_call_leader)
-        };
-        let voters = self.voters();
-        let complaining: Vec<u64> = voters.iter().filter(complains).copied().collect();
-        if complaining.len() <= voters.len() / 2 {
-            return None;
-        }
-        let matched = self.matched();
-        let complete = |voter: &u64| matched.get(voter).copied();
-        complaining.into_iter().max_by_key(complete)
+        let mut voters = self.decide_as_leader(member).successors;
+        voters
+            .retain(|it| member.peers.get(*it).is_some_and(|peer| peer.report.cannot_call_leader));
+        voters.first().copied().filter(|_| voters.len() > member.voters().len() / 2)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn repeated_complaints_move_the_leadership_ever_more_rarely() {
-        let (mut last, began) = (LastComplaint::default(), Instant::now());
-        let seconds: Vec<u64> =
-            (0..200).filter(|second| last.permits(began + Duration::from_secs(*second))).collect();
-        assert_eq!(seconds, [0, 10, 30, 70, 150]);
-        assert!(last.permits(began + Duration::from_secs(1_000)));
-        assert!(last.permits(began + Duration::from_secs(1_010)));
-    }
 
     #[test]
     fn only_new_leaders_and_new_terms_are_counted() {

@@ -56,6 +56,7 @@ impl Node {
             release: RELEASE.to_owned(),
             feature_level_max: highest_supported(&self.options),
             name: Some(self.options.name.clone()),
+            config_hash: Some(self.options.config_hash.clone()),
         }
     }
 

@@ -11,6 +11,7 @@ use rocksdb::properties as property;
 use rocksdb::{ColumnFamily, DB};
 
 use crate::api::MemberRole;
+use crate::condition::Diagnosis;
 use crate::disk_condition::DiskCondition;
 use crate::disk_space::bytes_below;
 use crate::node::{JoinedNode, Node};
@@ -29,6 +30,9 @@ pub struct Gauges {
     pub databases: Vec<DatabaseGauges>,
     pub disk: Option<DiskGauges>,
     pub disk_stalled: bool,
+    pub diagnosis: Diagnosis,
+    /// See `MemberStatus::clock_offset_seconds`.
+    pub clock_offset_seconds: i64,
     /// Total size of the files in each subdirectory of the data directory, in bytes. A file that two of them share by a hard link counts in
     /// both.
     pub directories: Vec<(&'static str, u64)>,
@@ -107,6 +111,10 @@ impl Node {
             raft: self.member().map(|member| self.raft_gauges(member)),
             sequence: self.state.progress().borrow().sequence,
             disk_stalled: self.health.disk() == DiskCondition::Stalled,
+            diagnosis: self.health.diagnosis(),
+            clock_offset_seconds: self
+                .member()
+                .map_or(0, |it| self.clock_offset_seconds(it, it.identity.node)),
             ..Gauges::default()
         };
         if gauges.disk_stalled {

@@ -1,6 +1,7 @@
 //! Health of a node: what decides whether it may serve. Background tasks record here what they find out, and requests look here. `readiness`
 //! turns it into checks for probes.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use crate::condition::{Condition, Diagnosis, Fault};
 use crate::disk_condition::{DiskCondition, PendingWrites};
 use crate::disk_space::Room;
 use crate::node::shared_store::StoreUse;
@@ -22,6 +24,17 @@ const STRANDED_AFTER: Duration = Duration::from_secs(10);
 /// A process that was frozen notices within this time that it still belongs to the quorum.
 const STRANDED_RECHECK_TIMEOUT: Duration = Duration::from_millis(1500);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// Each report to the leader repeats the reason of a fault.
+const REASON_BYTES_MAX: usize = 600;
+
+/// What can find a fault, and later its end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Probe {
+    Record,
+    Commits,
+    Echo,
+    Reads,
+}
 
 pub(crate) struct Health {
     draining: AtomicBool,
@@ -32,7 +45,10 @@ pub(crate) struct Health {
     /// Free space on the disk of the data directory.
     room: watch::Sender<Room>,
     pub(crate) writes: PendingWrites,
-    replaceable: AtomicBool,
+    faults: Mutex<BTreeMap<Probe, (Fault, String)>>,
+    /// True before the first decision, so that a node with a wrong key is not ready for a moment.
+    gives_way: AtomicBool,
+    wants_write_test: AtomicBool,
     /// When a quorum last confirmed the state on this node.
     confirmed: watch::Sender<Option<Instant>>,
     store: Mutex<StoreUse>,
@@ -54,7 +70,9 @@ impl Health {
             was_member: AtomicBool::new(false),
             room,
             writes,
-            replaceable: AtomicBool::new(false),
+            faults: Mutex::default(),
+            gives_way: AtomicBool::new(true),
+            wants_write_test: AtomicBool::new(false),
             confirmed: watch::Sender::new(None),
             store: Mutex::new(StoreUse::NotCompared),
             token_trust,
@@ -139,13 +157,52 @@ impl Health {
         DiskCondition::of(self.room(), self.writes.longest_wait())
     }
 
-    /// Records whether voters with better disks can do the work of this node.
-    pub(crate) fn note_replaceable(&self, is_replaceable: bool) {
-        self.replaceable.store(is_replaceable, Ordering::Release);
+    /// Records the result of a probe, with the reason for the operator. Logs when a fault begins and ends.
+    pub(crate) fn note_fault(&self, probe: Probe, found: Option<(Fault, String)>) {
+        let mut faults = self.faults.lock();
+        let before = faults.remove(&probe).map(|(fault, _)| fault);
+        if let Some((fault, mut reason)) = found {
+            if before != Some(fault) {
+                tracing::warn!("this node {fault}: {reason}");
+            }
+            reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
+            faults.insert(probe, (fault, reason));
+        } else if let Some(fault) = before {
+            tracing::info!(kind = fault.label(), "a fault of this node has ended");
+        }
     }
 
-    pub(crate) fn is_replaceable(&self) -> bool {
-        self.replaceable.load(Ordering::Acquire)
+    /// What this probe has found, as a sentence.
+    pub(crate) fn fault_of(&self, probe: Probe) -> Option<String> {
+        self.faults.lock().get(&probe).map(|(fault, reason)| format!("this node {fault}: {reason}"))
+    }
+
+    pub(crate) fn condition(&self) -> Condition {
+        let fault = self.faults.lock().values().map(|(fault, _)| *fault).max();
+        Condition { disk: self.disk(), fault }
+    }
+
+    pub(crate) fn diagnosis(&self) -> Diagnosis {
+        let (fault, reason) = self.faults.lock().values().max_by_key(|it| it.0).cloned().unzip();
+        Diagnosis { fault, reason: reason.unwrap_or_default(), gives_way: self.gives_way() }
+    }
+
+    pub(crate) fn note_gives_way(&self, gives_way: bool) {
+        self.gives_way.store(gives_way, Ordering::Release);
+    }
+
+    /// True if clients should use nodes that are better off.
+    pub(crate) fn gives_way(&self) -> bool {
+        self.gives_way.load(Ordering::Acquire) && self.condition().has_problem()
+    }
+
+    /// An idle node writes nothing to its blob storage. So it would never learn that it shares another node's fault.
+    pub(crate) fn request_write_test(&self) {
+        self.wants_write_test.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn take_write_test(&self) -> bool {
+        self.wants_write_test.swap(false, Ordering::AcqRel)
     }
 
     /// True if there is enough free disk space to accept new packages.

@@ -1,5 +1,6 @@
 //! Recognizes a data directory that is an older copy of itself, such as a restored snapshot of a virtual machine. It has lost entries
 //! and votes that this node acknowledged, and nothing inside it shows that. So each node also records its progress in the tarball store.
+//! That also shows whether the node can use the store.
 
 use std::io;
 use std::path::Path;
@@ -11,9 +12,11 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::api::Failure;
+use crate::condition::Fault;
 use crate::identity::Identity;
 use crate::log_index::LogIndex;
 use crate::node::corruption::while_starting;
+use crate::node::health::Probe;
 use crate::node::progress::{Progress, RecordAction, in_use, older_copy};
 use crate::node::{JoinedNode, Node};
 use crate::raft::promised;
@@ -24,13 +27,15 @@ use cratekeeper_base::with_causes;
 const FILE_NAME: &str = "STARTS";
 /// A copy that is younger than this and from the same run of the process is not recognized.
 const RECORD_INTERVAL: Duration = Duration::from_secs(10);
-/// The same in the first minute after a start, so that a copy of a running node stops quickly.
+/// The same in the first minute after a start, so that a copy of a running node stops quickly. Also while the store fails.
 const FIRST_INTERVAL: Duration = Duration::from_secs(2);
 const FIRST_INTERVALS: u32 = 30;
 /// A process that has not seen its record for longer than this was frozen or cut off. Another one may have taken its place.
 const UNDISPUTED_FOR: Duration = Duration::from_secs(20);
 /// An unavailable store must not keep a node from starting.
 const STORE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The same while the node runs. A store that is only slow is no fault.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What a process needs to keep its record.
 pub(crate) struct Recorder {
@@ -66,10 +71,12 @@ impl Node {
             run: uuid::Uuid::new_v4().as_u64_pair().0,
             disowned: 0,
         };
-        match self.count_start(identity, &mut recorder).await {
-            Ok(()) => {}
+        let counted = self.count_start(identity, &mut recorder).await;
+        self.note_store_fault(&counted);
+        match counted {
+            Ok(()) | Err(Problem::Fault(Fault::BlobWrites, _)) => {}
             Err(Problem::OlderCopy(why)) => return Err(why),
-            Err(Problem::Store(why)) => tracing::warn!(
+            Err(Problem::Unusable(why) | Problem::Fault(_, why)) => tracing::warn!(
                 why,
                 "cannot check in the tarball store whether this data directory is an older copy; it will be checked later"
             ),
@@ -106,36 +113,49 @@ impl Node {
         recorder.is_checked = true;
         // The directory has passed and must not be compared again: the write may arrive although its reply is lost. If it does not,
         // `keep_recording` repeats it.
-        let _ = self.write_record(identity, &counted).await;
-        Ok(())
+        self.write_record(identity, &counted).await
+    }
+
+    fn note_store_fault(&self, result: &Result<(), Problem>) {
+        let fault = match result {
+            Err(Problem::Fault(fault, why)) => Some((*fault, why.clone())),
+            _ => None,
+        };
+        self.health.note_fault(Probe::Record, fault);
+    }
+
+    fn record_timeout(&self) -> Duration {
+        if self.member().is_some() { PROBE_TIMEOUT } else { STORE_TIMEOUT }
     }
 
     fn write_starts(&self, starts: u64) -> Result<(), Problem> {
         let path = self.options.data_dir.join(FILE_NAME);
         let written = write_durably(&path, format!("{starts}\n").as_bytes());
-        written.map_err(|error| Problem::Store(with_causes(&error)))
+        written.map_err(|error| Problem::Unusable(with_causes(&error)))
     }
 
     /// The record of the node with this volume, as it is in this node's tarball store.
     pub(crate) async fn stored_record(&self, incarnation: &str) -> Result<Option<Bytes>, String> {
         let read = (self.options.records.read)(incarnation.to_owned());
-        within_timeout(read).await
+        within(STORE_TIMEOUT, read).await
     }
 
     async fn read_record(&self, identity: &Identity) -> Result<Option<Progress>, Problem> {
-        let read = self.stored_record(&identity.incarnation).await;
-        let Some(bytes) = read.map_err(Problem::Store)? else {
+        let read = (self.options.records.read)(identity.incarnation.clone());
+        let read = within(self.record_timeout(), read).await;
+        let Some(bytes) = read.map_err(|why| Problem::Fault(Fault::BlobReads, why))? else {
             return Ok(None);
         };
         Progress::decode(&bytes).map(Some).ok_or_else(|| {
-            Problem::Store("the record of this node in the blob storage is corrupt".to_owned())
+            Problem::Unusable("the record of this node in the blob storage is corrupt".to_owned())
         })
     }
 
     async fn write_record(&self, identity: &Identity, progress: &Progress) -> Result<(), Problem> {
-        let text = progress.encode().map_err(|error| Problem::Store(error.to_string()))?;
+        let text = progress.encode().map_err(|error| Problem::Unusable(error.to_string()))?;
         let write = (self.options.records.write)(identity.incarnation.clone(), text.into());
-        within_timeout(write).await.map_err(Problem::Store)
+        let written = within(self.record_timeout(), write).await;
+        written.map_err(|why| Problem::Fault(Fault::BlobWrites, why))
     }
 }
 
@@ -147,6 +167,7 @@ pub(crate) async fn keep_recording(node: Arc<Node>, mut recorder: Recorder) {
         let wait = match tick {
             0 => Duration::ZERO,
             1..FIRST_INTERVALS => FIRST_INTERVAL,
+            _ if node.health.fault_of(Probe::Record).is_some() => FIRST_INTERVAL,
             _ => RECORD_INTERVAL,
         };
         tokio::select! {
@@ -159,11 +180,13 @@ pub(crate) async fn keep_recording(node: Arc<Node>, mut recorder: Recorder) {
         } else {
             node.count_start(&member.identity, &mut recorder).await
         };
+        node.note_store_fault(&kept);
         match kept {
             Ok(()) => seen = Instant::now(),
             Err(Problem::OlderCopy(why)) => return node.fail(Failure::Refused(why)),
-            // The tarball store reports its own failures.
-            Err(Problem::Store(_)) => {}
+            // Only a write shows that the fault is over.
+            Err(Problem::Fault(..)) => node.health.request_write_test(),
+            Err(Problem::Unusable(_)) => {}
         }
     }
 }
@@ -196,7 +219,7 @@ impl Node {
                 return Err(Problem::OlderCopy(why));
             }
         };
-        if now == recorded {
+        if !self.health.take_write_test() && now == recorded {
             return Ok(());
         }
         self.write_record(&member.identity, &now).await
@@ -205,7 +228,7 @@ impl Node {
     /// The directory at this moment. Only what is both committed and synced here counts.
     fn progress(&self, member: &JoinedNode, recorder: &Recorder) -> Result<Progress, Problem> {
         let data_dir = &self.options.data_dir;
-        let unreadable = |error: io::Error| Problem::Store(with_causes(&error));
+        let unreadable = |error: io::Error| Problem::Unusable(with_causes(&error));
         let starts = read_starts(data_dir).map_err(unreadable)?;
         let (term, synced) = promised(data_dir).map_err(unreadable)?;
         let applied = member.raft.metrics().borrow_watched().last_applied;
@@ -241,11 +264,17 @@ impl Node {
 
 enum Problem {
     OlderCopy(String),
-    Store(String),
+    /// The store has failed.
+    Fault(Fault, String),
+    /// The record or a file in the data directory is unusable.
+    Unusable(String),
 }
 
-async fn within_timeout<T>(call: impl Future<Output = Result<T, String>>) -> Result<T, String> {
-    let answer = timeout(STORE_TIMEOUT, call).await;
+async fn within<T>(
+    limit: Duration,
+    call: impl Future<Output = Result<T, String>>,
+) -> Result<T, String> {
+    let answer = timeout(limit, call).await;
     answer.unwrap_or_else(|_| Err("the blob storage did not respond in time".to_owned()))
 }
 

@@ -15,8 +15,8 @@ use crate::api::{
 };
 use crate::node::{JoinedNode, Node};
 use crate::peer::{
-    Answer, CallError, Change, Confirmation, JoinAnswer, MemberState, NoQuorum, PeerRequests,
-    ReadIndex,
+    Answer, AppliedReport, CallError, Change, Confirmation, JoinAnswer, MemberState, NoQuorum,
+    PeerRequests, ReadIndex,
 };
 use crate::raft_types::LogId;
 use crate::store::State;
@@ -78,6 +78,14 @@ impl PeerRequests for ServedNode {
 
     fn status(&self) -> Option<ClusterStatus> {
         self.node.upgrade()?.status_here().ok()
+    }
+
+    fn report(&self, test_writes: bool) -> Option<AppliedReport> {
+        let node = self.node.upgrade()?;
+        if test_writes {
+            node.health.request_write_test();
+        }
+        Some(node.own_report())
     }
 
     fn change(&self, change: Change, by: Actor, deadline: Instant) -> Answer<u64, MembershipError> {

@@ -8,6 +8,9 @@ use cratekeeper_base::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::api::{Check, MemberRole, NodeRole, Readiness};
+use crate::condition::{Diagnosis, Fault};
+use crate::disk_condition::DiskCondition;
+use crate::node::health::Probe;
 use crate::node::shared_store::StoreUse;
 use crate::node::{JoinedNode, Node};
 use crate::peer::Confirmation;
@@ -62,6 +65,14 @@ impl Node {
         let (Ok(_), Ok(status)) = tokio::join!(confirming, self.status()) else {
             return Some("no quorum follows the leader");
         };
+
+        // Each node stores its uploads itself, so the leader's blob storage does not matter.
+        if let Some(leader) = status.members.iter().find(|it| it.leader)
+            && (leader.diagnosis.fault >= Some(Fault::Replication)
+                || leader.disk == DiskCondition::Stalled)
+        {
+            return Some("the leader cannot make changes; `cratekeeper cluster status` says why");
+        }
 
         // A voter answers heartbeats even if it cannot write.
         let voters = || status.members.iter().filter(|it| it.role == MemberRole::Voter);
@@ -152,16 +163,7 @@ impl Node {
                 found: format!("this node is {lag} log entries behind"),
             },
         ];
-        checks.push(self.disk_check());
-        let store = self.health.store();
-        // Without a leader, there is nothing to compare with, and no one can publish.
-        let is_waiting = store == StoreUse::NotCompared && metrics.current_leader.is_none();
-        checks.push(check(
-            "tarballs",
-            store.is_fit_for_reads() || is_waiting,
-            "this node can use its blob storage",
-            &store.problem().unwrap_or_default(),
-        ));
+        checks.extend([self.disk_check(), self.store_check(&metrics), self.replication_check()]);
         if caught_up {
             let is_behind = self.host.lease.is_behind();
             checks.push(Check {
@@ -181,15 +183,41 @@ impl Node {
         checks
     }
 
-    /// Reads need no writes, so this fails only if other nodes can take over, or if the disk blocks all threads of Raft.
+    /// A problem of this node fails a check only if other nodes are better off.
+    fn own_check(&self, name: &'static str, problem: Option<String>, otherwise: &str) -> Check {
+        match problem {
+            None => check(name, true, otherwise, ""),
+            Some(found) => Check { name, passed: !self.health.gives_way(), found },
+        }
+    }
+
     fn disk_check(&self) -> Check {
         match self.disk_problem() {
-            None => check("disk", true, "the disk works, and has enough free space", ""),
-            Some(found) => {
-                let passed = !self.health.is_replaceable() && !self.host.lease.is_frozen();
-                Check { name: "disk", passed, found }
-            }
+            // The disk blocks all threads of Raft.
+            Some(found) if self.host.lease.is_frozen() => check("disk", false, "", &found),
+            problem => self.own_check(
+                "disk",
+                problem.or_else(|| self.health.fault_of(Probe::Reads)),
+                "the disk works, and has enough free space",
+            ),
         }
+    }
+
+    fn store_check(&self, metrics: &Metrics) -> Check {
+        let (store, fault) = (self.health.store(), self.health.fault_of(Probe::Record));
+        // Without a leader, there is nothing to compare with, and no one can publish.
+        let is_waiting = store == StoreUse::NotCompared && metrics.current_leader.is_none();
+        if store.is_fit_for_reads() || is_waiting {
+            self.own_check("tarballs", fault, "this node can use its blob storage")
+        } else {
+            check("tarballs", false, "", &fault.or(store.problem()).unwrap_or_default())
+        }
+    }
+
+    fn replication_check(&self) -> Check {
+        let fault =
+            [Probe::Echo, Probe::Commits].into_iter().find_map(|it| self.health.fault_of(it));
+        self.own_check("replication", fault, "this node knows of no changes that are stuck")
     }
 
     fn disk_problem(&self) -> Option<String> {
@@ -227,7 +255,9 @@ impl Node {
 
     /// Checks whether this node can write, and knows a leader. It does not ask other nodes.
     fn write_check(&self) -> Check {
-        if let Some(found) = self.disk_problem() {
+        let Diagnosis { fault, reason, .. } = self.health.diagnosis();
+        let fault = fault.map(|fault| format!("this node {fault}: {reason}"));
+        if let Some(found) = self.disk_problem().or(fault) {
             return Check { name: "writes", passed: false, found };
         }
         let no = |found: &str| check("leader", false, "", found);

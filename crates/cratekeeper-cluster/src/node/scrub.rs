@@ -1,13 +1,13 @@
 //! Regularly reads everything on this node's disk. Otherwise, corruption in data that no client requests could remain unnoticed until no
-//! intact copy is left.
+//! intact copy is left. After a read error, this also finds out when the disk works again.
 
 use std::io;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use cratekeeper_base::spawn_blocking;
+use cratekeeper_base::{spawn_blocking, with_causes};
 use rocksdb::{DB, IteratorMode, ReadOptions};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::node::Node;
 use crate::raft::log_rows;
@@ -17,6 +17,8 @@ use crate::store::{Family, StorageError};
 /// Time between the end of a pass and the start of the next one. The first pass starts when the node is ready.
 const SCRUB_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 const DUE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Minimum time between a read error and the next pass. An error in this time outlasts that pass, which does not read every block.
+const RECHECK_PAUSE: Duration = Duration::from_secs(10);
 /// Limits the speed, because requests need the disk at the same time.
 const BYTES_PER_SECOND: u64 = 64 << 20;
 const PAUSE_AFTER_BYTES: u64 = 1 << 20;
@@ -26,47 +28,51 @@ const SNAPSHOT_RETRY_INTERVAL: Duration = Duration::from_secs(60);
 /// Runs until the node stops. Corruption that it finds is recorded like that of any other read. `watch_storage` then stops the node, or
 /// replaces the snapshot if only that is corrupt.
 pub(crate) async fn keep_scrubbing(node: Arc<Node>) {
-    let mut due = Instant::now();
+    let (mut due, mut lasted) = (Instant::now(), Duration::ZERO);
     loop {
+        let (since, has_failed) = (Instant::now(), node.read_error().is_some());
+        let pause = if has_failed { RECHECK_PAUSE.max(lasted) } else { DUE_CHECK_INTERVAL };
         tokio::select! {
             () = node.stopping.cancelled() => return,
-            () = sleep(DUE_CHECK_INTERVAL) => {}
+            () = sleep(pause) => {}
         }
-        if Instant::now() < due || !node.readiness().ready {
+        if !has_failed && (Instant::now() < due || !node.readiness().ready) {
             continue;
         }
+
         let (began, reading) = (Instant::now(), node.clone());
-        match spawn_blocking(move || reading.read_everything()).await {
+        let result = spawn_blocking(move || reading.read_everything(since)).await;
+        (due, lasted) = (Instant::now() + SCRUB_INTERVAL, began.elapsed());
+        match result {
             Ok(Ok(bytes)) => {
-                let ms = began.elapsed().as_millis();
+                let ms = lasted.as_millis();
                 tracing::info!(bytes, ms, "disk scrub finished: all data is intact");
             }
-            Ok(Err(error)) => {
-                tracing::error!(%error, "disk scrub failed")
-            }
-            Err(error) => {
-                tracing::error!(%error, "disk scrub ended unexpectedly")
-            }
+            Ok(Err(error)) => tracing::error!(error = with_causes(&error), "disk scrub failed"),
+            Err(error) => tracing::error!(%error, "disk scrub ended unexpectedly"),
         }
-        due = Instant::now() + SCRUB_INTERVAL;
     }
 }
 
 impl Node {
-    /// Reads the log, the state and the newest snapshot. Returns the number of bytes read from the log and the state.
-    fn read_everything(&self) -> Result<u64, StorageError> {
+    /// Reads the log, the state and the newest snapshot. Returns the number of bytes read from the log and the state. If these are
+    /// readable, errors from before `since` no longer count.
+    fn read_everything(&self, since: Instant) -> Result<u64, StorageError> {
         let mut pace = Pace::default();
         if let Some(log) = self.log_database() {
             for family in log_rows::FAMILIES {
                 read_family(&log, family, &mut pace)
-                    .inspect_err(|error| self.log_damage.note(error))?;
+                    .inspect_err(|error| self.log_failures.note(error))?;
             }
         }
         let live = self.state.live();
         for family in Family::ALL {
             read_family(live.raw(), family.name(), &mut pace)
-                .inspect_err(|error| live.corruption().note(error))?;
+                .inspect_err(|error| live.failures().note(error))?;
         }
+        self.log_failures.forget_io_error_before(since);
+        live.failures().forget_io_error_before(since);
+
         let newest = self.member().and_then(|member| member.snapshots.newest_directory());
         if let Some(snapshot) = newest {
             snapshot.verify()?;

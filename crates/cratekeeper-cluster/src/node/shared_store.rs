@@ -208,7 +208,14 @@ impl Node {
                 Ok(_) => Comparison::Different { other: leader },
                 Err(unclear) => unclear,
             },
-            Err(why) => Comparison::Unknown(format!("the leader cannot answer: {why}")),
+            // Other voters answer only if they have found the leader's store to be theirs.
+            Err(why) => {
+                let found = member.records_at_voters().await;
+                if found.iter().any(|(_, theirs)| theirs.as_ref() == Some(&ours.1)) {
+                    return Comparison::Same;
+                }
+                Comparison::Unknown(format!("the leader cannot answer: {why}"))
+            }
         }
     }
 
@@ -248,16 +255,7 @@ impl Node {
     /// For a leader that has not compared its store yet. Only voters that have compared theirs answer. If there are none, this node's
     /// store counts. Readers do not matter, because none of them can lead instead.
     async fn compare_with_voters(&self, member: &JoinedNode, last: &Comparison) -> Comparison {
-        let deadline = Instant::now() + VOTERS_TIMEOUT;
-        let mut voters = member.voters();
-        voters.remove(&member.identity.node);
-        let members = member.members().into_iter();
-        let others = members.filter(|(node, _)| voters.contains(node));
-        let asked = others.map(|(node, at)| async move {
-            let found = member.network.read_record(node, &at, deadline).await;
-            found.ok().flatten().map(|found| (node, found.0))
-        });
-        let found: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
+        let found = member.records_at_voters().await;
         let Some((other, _)) = found.first() else {
             return match last {
                 // The voter that found this difference does not answer now.
@@ -285,6 +283,18 @@ impl Node {
             Some(problem) => Err(problem),
             None => self.stored_record(incarnation).await,
         }
+    }
+}
+
+impl JoinedNode {
+    /// The record of this node, as each other voter finds it.
+    async fn records_at_voters(&self) -> Vec<(u64, Option<Bytes>)> {
+        let deadline = Instant::now() + VOTERS_TIMEOUT;
+        let asked = self.other_voters().into_iter().map(|(node, at)| async move {
+            let found = self.network.read_record(node, &at, deadline).await;
+            found.ok().flatten().map(|found| (node, found.0))
+        });
+        join_all(asked).await.into_iter().flatten().collect()
     }
 }
 

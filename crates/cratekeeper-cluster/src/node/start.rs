@@ -109,6 +109,7 @@ impl Node {
         let host = Arc::new(PeerHost {
             file: file.clone(),
             name: options.name.clone(),
+            config_hash: options.config_hash.clone(),
             feature_level_max: feature_level::highest_supported(&options),
             state_format: STATE_FORMAT,
             incoming: options.data_dir.join("incoming"),
@@ -127,7 +128,7 @@ impl Node {
             options,
             file,
             state: Arc::new(stores.state),
-            log_damage: stores.log.corruption(),
+            log_failures: stores.log.failures(),
             log_database: stores.log.database(),
             log: Mutex::new(Some(stores.log)),
             member: OnceLock::new(),

@@ -28,6 +28,7 @@ impl Node {
                 other.this_node = other.node == me;
                 if other.this_node {
                     other.disk = self.health.disk();
+                    other.diagnosis = self.health.diagnosis();
                 }
             }
         }
@@ -95,12 +96,13 @@ impl Node {
         let describe = |(node, at): (u64, crate::raft_types::Member)| {
             let this_node = node == member.identity.node;
             let (report, about) = if this_node {
-                (Some(own), Some(self.about()))
+                (Some(own.clone()), Some(self.about()))
             } else {
                 let peer = member.peers.get(node);
                 let heard = peer.filter(|peer| peer.connected && leads);
                 (heard.map(|peer| peer.report), member.peers.about(node).filter(|_| leads))
             };
+            let report = report.as_ref();
             MemberStatus {
                 node,
                 name: at.name,
@@ -117,9 +119,12 @@ impl Node {
                 ready: report.map(|report| report.ready).or(leads.then_some(false)),
                 draining: report.is_some_and(|report| report.draining),
                 release: about.as_ref().map(|about| about.release.clone()),
+                config_hash: about.as_ref().and_then(|about| about.config_hash.clone()),
                 feature_level_max: about.map(|about| about.feature_level_max),
                 free_disk_bytes: report.and_then(|report| report.free_disk_bytes),
                 disk: report.map(|report| report.disk).unwrap_or_default(),
+                diagnosis: report.map(|report| report.diagnosis.clone()).unwrap_or_default(),
+                clock_offset_seconds: report.map_or(0, |_| self.clock_offset_seconds(member, node)),
                 certificate_expires_at_ms: report
                     .and_then(|report| report.certificate_expires_at_ms),
             }

@@ -129,7 +129,7 @@ impl Port {
             Ok(facts) => {
                 let connection = PeerConnection {
                     certificate: Some(Arc::new(facts)),
-                    trust: current.trust.clone(),
+                    trust: current.trust.child_token(),
                 };
                 self.serve(stream, connection).await;
             }

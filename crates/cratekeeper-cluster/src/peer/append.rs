@@ -21,8 +21,8 @@ use super::dial::{unreachable, within};
 use super::encoding::{append_result_from_pb, append_to_pb};
 use super::identity::{Stamp, stamped};
 use super::peers::Connection;
-use super::reports::{About, AppliedReport};
-use crate::disk_condition::{DISK_WAIT_MAX, DiskCondition};
+use super::reports::About;
+use crate::disk_condition::DISK_WAIT_MAX;
 use crate::log_index::LogIndex;
 use crate::raft_types::TypeConfig;
 
@@ -175,17 +175,7 @@ impl Session {
                     self.writing = Instant::now();
                 }
                 self.connection.hear_clock(applied.time_ms);
-                let is_newest = self.connection.report(AppliedReport {
-                    applied_index: LogIndex(applied.index),
-                    sequence: applied.sequence,
-                    ready: applied.ready,
-                    draining: applied.draining,
-                    free_disk_bytes: applied.free_disk_bytes,
-                    disk: DiskCondition::from_number(applied.disk),
-                    certificate_expires_at_ms: applied.certificate_expires_at_ms,
-                    cannot_call_leader: applied.cannot_call_leader,
-                    stopped: applied.stopped,
-                });
+                let is_newest = self.connection.report(applied.into());
                 // Raft finishes opening a stream that it has canceled, so that one can displace the stream that is in use.
                 if !is_newest {
                     return Err(Status::aborted("another append stream was opened"));
@@ -198,6 +188,7 @@ impl Session {
                     release: about.release,
                     feature_level_max: about.feature_level_max,
                     name: about.name,
+                    config_hash: about.config_hash,
                 });
                 Ok(None)
             }

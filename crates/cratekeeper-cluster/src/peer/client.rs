@@ -144,6 +144,9 @@ impl PeerTarget {
         &self,
         purpose: Purpose,
     ) -> Result<(PeerClient<Channel>, Stamp), RPCError<TypeConfig>> {
+        if self.network.delays.has_resigned() {
+            return Err(withheld("this leader has resigned"));
+        }
         let client = self.network.client(self.node, &self.member, purpose);
         client.map_err(|status| unreachable(&status))
     }

@@ -57,7 +57,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for PeerStream<S> {
             self.cut = None;
             return Poll::Ready(Err(io::Error::new(
                 io::ErrorKind::ConnectionAborted,
-                "the CA that signed this connection's certificate is no longer trusted",
+                "this connection has reached the wrong node, or its CA is no longer trusted",
             )));
         }
         Pin::new(&mut self.io).poll_read(cx, buffer)

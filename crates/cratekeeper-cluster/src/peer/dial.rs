@@ -43,16 +43,21 @@ pub(crate) const MESSAGE_BYTES_MAX: usize = 16 * 1024 * 1024;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(4);
+/// Calls for admission name no receiver, so a wrong one does not close their connection.
+const ADMISSION_REUSED_FOR: Duration = Duration::from_secs(10);
 
 /// What a connection is used for. Each purpose has its own connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Purpose {
-    /// Heartbeats, votes, transfers of leadership.
+    /// Heartbeats, votes, transfers of leadership, reports.
     Control,
     Append,
     Snapshot,
-    /// Forwarded commands, reads, status, admission.
+    /// Forwarded commands, reads, status.
     Commands,
+    Admission,
+    /// Tests of large messages. A lost one blocks its connection.
+    Echo,
 }
 
 /// Opens connections by address. Cheap to clone. All connections run on the runtime that created the dialer, even if another runtime uses
@@ -75,6 +80,7 @@ struct Shared {
 struct Open {
     channel: Channel,
     trust: CancellationToken,
+    since: Instant,
 }
 
 impl Dialer {
@@ -96,6 +102,7 @@ impl Dialer {
         let mut channels = self.shared.channels.lock();
         if let Some(open) = channels.get(&key)
             && !open.trust.is_cancelled()
+            && (purpose != Purpose::Admission || open.since.elapsed() < ADMISSION_REUSED_FOR)
         {
             return Ok(open.channel.clone());
         }
@@ -124,7 +131,7 @@ impl Dialer {
                 endpoint.connect_with_connector_lazy(connector)
             }
         };
-        let open = Open { channel: channel.clone(), trust };
+        let open = Open { channel: channel.clone(), trust, since: Instant::now() };
         channels.insert(key, open);
         Ok(channel)
     }
@@ -146,7 +153,7 @@ impl Dialer {
     }
 
     fn admission(&self, address: &str) -> Result<AdmissionClient<Channel>, Status> {
-        Ok(AdmissionClient::new(self.channel(address, Purpose::Commands)?))
+        Ok(AdmissionClient::new(self.channel(address, Purpose::Admission)?))
     }
 
     /// Asks the node at `address` who it is and whether it belongs to a cluster. The error describes what failed.

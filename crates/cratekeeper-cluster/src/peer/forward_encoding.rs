@@ -176,6 +176,9 @@ pub(super) fn status_to_pb(status: ClusterStatus) -> pb::StatusReply {
         feature_level_max: member.feature_level_max,
         free_disk_bytes: member.free_disk_bytes,
         disk: member.disk as u32,
+        diagnosis: Some(member.diagnosis.into()),
+        config_hash: member.config_hash,
+        clock_offset_seconds: member.clock_offset_seconds,
         certificate_expires_at_ms: member.certificate_expires_at_ms,
     };
     pb::StatusReply {
@@ -215,6 +218,9 @@ pub(super) fn status_from_pb(status: pb::StatusReply, this_node: u64) -> Cluster
         feature_level_max: member.feature_level_max,
         free_disk_bytes: member.free_disk_bytes,
         disk: DiskCondition::from_number(member.disk),
+        diagnosis: member.diagnosis.unwrap_or_default().into(),
+        config_hash: member.config_hash,
+        clock_offset_seconds: member.clock_offset_seconds,
         certificate_expires_at_ms: member.certificate_expires_at_ms,
     };
     ClusterStatus {

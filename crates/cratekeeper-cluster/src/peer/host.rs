@@ -81,6 +81,9 @@ pub(crate) trait PeerRequests: Send + Sync {
     /// Returns the cluster as this node sees it, leader or not; `None` while the node is stopping.
     fn status(&self) -> Option<ClusterStatus>;
 
+    /// Returns the condition of this node, without using its disk. With `test_writes`, it soon writes to its blob storage.
+    fn report(&self, test_writes: bool) -> Option<AppliedReport>;
+
     /// Makes a change for the administrator `by`. Returns the removed node or the new leader.
     fn change(&self, change: Change, by: Actor, deadline: Instant) -> Answer<u64, MembershipError>;
 
@@ -171,6 +174,8 @@ pub(crate) struct PeerHost {
     /// Content of `data/NODE`. It names the cluster before Raft has started.
     pub(crate) file: Arc<parking_lot::Mutex<NodeFile>>,
     pub(crate) name: String,
+    /// See `NodeOptions::config_hash`.
+    pub(crate) config_hash: String,
     /// The highest feature level that this node supports.
     pub(crate) feature_level_max: u32,
     /// The newest state format that this node can read.

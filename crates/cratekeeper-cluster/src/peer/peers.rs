@@ -112,14 +112,14 @@ impl Peers {
     }
 
     pub(crate) fn get(&self, node: u64) -> Option<PeerReport> {
-        self.table.lock().peers.get(&node)?.report
+        self.table.lock().peers.get(&node)?.report.clone()
     }
 
     /// The release and feature level of a peer; `None` while the peer is not connected or has not reported yet.
     pub(crate) fn about(&self, node: u64) -> Option<About> {
         let table = self.table.lock();
         let peer = table.peers.get(&node)?;
-        let connected = peer.report.is_some_and(|report| report.connected);
+        let connected = peer.report.as_ref().is_some_and(|report| report.connected);
         connected.then(|| peer.about.clone().unwrap_or_else(About::of_first_release))
     }
 
@@ -237,7 +237,6 @@ impl Peers {
             return false;
         };
         peer.is_silent = false;
-        peer.report = Some(PeerReport { report, heard: now, connected: true });
         peer.note_applied(report.applied_index);
         // Releases before 0.3 never ask for a lease, and serve reads anyway.
         let asks = peer.about.as_ref().is_some_and(|it| it.name.is_some());
@@ -246,6 +245,7 @@ impl Peers {
         if report.stopped {
             peer.late.clear();
         }
+        peer.report = Some(PeerReport { report, heard: now, connected: true });
         table.wake();
         true
     }

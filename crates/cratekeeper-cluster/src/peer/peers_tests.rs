@@ -170,6 +170,7 @@ async fn writes_wait_again_for_an_older_release_once_it_lacks_nothing() {
         release: "0.3.0".to_owned(),
         feature_level_max: 5,
         name: Some("four".to_owned()),
+        config_hash: None,
     });
     assert_eq!(wait(&peers, 7).await, 500);
     old.report(at(6));
@@ -233,8 +234,12 @@ async fn a_peer_that_reports_no_release_runs_the_first_one() {
     assert_eq!(peers.about(2), None);
     two.report(at(1));
     assert_eq!(peers.about(2), Some(About::of_first_release()));
-    let newer =
-        About { release: "9.0.0".to_owned(), feature_level_max: 9, name: Some("two".to_owned()) };
+    let newer = About {
+        release: "9.0.0".to_owned(),
+        feature_level_max: 9,
+        name: Some("two".to_owned()),
+        config_hash: None,
+    };
     two.introduce(newer.clone());
     assert_eq!(peers.about(2), Some(newer));
     // The peer may return with an older release.

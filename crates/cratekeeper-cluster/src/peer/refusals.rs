@@ -30,6 +30,13 @@ impl Refusals {
         }
     }
 
+    /// Like `log`, for a call on an accepted connection.
+    pub(super) fn log_call(&self, refusal: &str) {
+        if self.must_be_logged("", refusal) {
+            tracing::warn!(refusal, "refused a call from a peer");
+        }
+    }
+
     /// Like `log`, for a refusal that is normal while a node starts, stops or moves to another address.
     pub(super) fn log_if_lasting(&self, node: &str, why: &str) {
         if self.has_lasted(node, why) {

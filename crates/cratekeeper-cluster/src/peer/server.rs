@@ -35,6 +35,7 @@ use super::execution;
 use super::forward_encoding::{change_reply_to_pb, deadline, read_index_reply_to_pb, status_to_pb};
 use super::host::{Change, Confirmation, MemberState, PeerHost, stopped};
 use super::identity::{Caller, not_a_member};
+use super::refusals::Refusals;
 use super::reports::AppliedReport;
 use super::tls::PeerCertificates;
 use super::trace;
@@ -75,12 +76,12 @@ impl BoundPeer {
     /// Answers calls until `host.stopping` is cancelled. Running calls then get a few seconds to finish.
     pub(crate) async fn serve(self, host: Arc<PeerHost>, tls: Option<Arc<PeerCertificates>>) {
         let stopping = host.stopping.clone();
-        let door = host.clone();
+        let (door, refusals) = (host.clone(), Arc::<Refusals>::default());
         let peer = PeerServer::new(PeerCalls { host: host.clone() })
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
         let members_only =
-            InterceptedService::new(peer, move |call: Request<()>| admit(&door, call));
+            InterceptedService::new(peer, move |call: Request<()>| admit(&door, &refusals, call));
         let service = Server::builder()
             .initial_stream_window_size(STREAM_WINDOW)
             .initial_connection_window_size(CONNECTION_WINDOW)
@@ -94,23 +95,23 @@ impl BoundPeer {
 }
 
 /// Checks every call of the `Peer` service before it is handled.
-fn admit(host: &PeerHost, mut call: Request<()>) -> Result<Request<()>, Status> {
-    let joined = host.joined()?;
+fn admit(
+    host: &PeerHost,
+    refusals: &Refusals,
+    mut call: Request<()>,
+) -> Result<Request<()>, Status> {
+    // The caller may have an outdated address. It resolves the name again only for a new connection.
+    let close = |_: &Status| trust(&call).cancel();
+    let log = |refusal: &Status| refusals.log_call(refusal.message());
+
+    let joined = host.joined().inspect_err(close)?;
     let incarnation_of = |node| joined.member(node).map(|member| member.incarnation);
-    let admitted = joined.identity.admit(call.metadata(), incarnation_of).and_then(|caller| {
-        check_member(joined, caller, call.extensions())?;
-        Ok(caller)
-    });
-    match admitted {
-        Ok(caller) => {
-            call.extensions_mut().insert(caller);
-            Ok(call)
-        }
-        Err(refusal) => {
-            tracing::warn!(refusal = refusal.message(), "refused a call from a peer");
-            Err(refusal)
-        }
-    }
+    let admitted = joined.identity.admit(call.metadata(), incarnation_of);
+    let caller = admitted.inspect_err(close).inspect_err(log)?;
+    check_member(joined, caller, call.extensions()).inspect_err(log)?;
+
+    call.extensions_mut().insert(caller);
+    Ok(call)
 }
 
 /// Refuses a member whose certificate is not for its own address, and refuses every removed node.
@@ -189,6 +190,7 @@ impl Peer for PeerCalls {
                 feature_level_max: self.host.feature_level_max,
                 time_ms: Some(now_ms()),
                 name: Some(self.host.name.clone()),
+                config_hash: Some(self.host.config_hash.clone()),
             }),
             stopping: self.host.stopping.clone(),
             stopped: false,
@@ -357,6 +359,17 @@ impl Peer for PeerCalls {
         Ok(Response::new(status_to_pb(status)))
     }
 
+    async fn probe(
+        &self,
+        call: Request<pb::ProbeRequest>,
+    ) -> Result<Response<pb::ProbeReply>, Status> {
+        let joined = self.for_member(&call)?;
+        let pb::ProbeRequest { test_writes, padding } = call.into_inner();
+        let report = joined.requests.report(test_writes);
+        let report = report.ok_or_else(|| Status::unavailable("this node is stopping"))?;
+        Ok(Response::new(pb::ProbeReply { report: Some(report.into()), padding }))
+    }
+
     async fn remove(
         &self,
         call: Request<pb::RemoveRequest>,
@@ -521,19 +534,14 @@ impl Answering {
 
     fn report(&mut self) -> pb::Applied {
         let progress = *self.progress.borrow_and_update();
-        let report = *self.condition.borrow_and_update();
+        let report = self.condition.borrow_and_update().clone();
         pb::Applied {
             index: progress.applied.0,
             sequence: progress.sequence,
-            ready: report.ready,
-            draining: report.draining,
-            free_disk_bytes: report.free_disk_bytes,
-            disk: report.disk as u32,
-            certificate_expires_at_ms: report.certificate_expires_at_ms,
-            cannot_call_leader: report.cannot_call_leader,
             stopped: self.stopped,
             is_writing: self.unanswered.load(Ordering::Relaxed) > 0,
             time_ms: Some(now_ms()),
+            ..report.into()
         }
     }
 }
@@ -581,6 +589,7 @@ mod tests {
         let host = Arc::new(PeerHost {
             file: Arc::new(Mutex::new(NodeFile::vacant("volume-b"))),
             name: "b".into(),
+            config_hash: String::new(),
             state_format: 1,
             feature_level_max: 1,
             incoming: std::path::PathBuf::new(),

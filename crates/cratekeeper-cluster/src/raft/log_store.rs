@@ -29,7 +29,7 @@ use crate::disk_condition::PendingWrites;
 use crate::identity::Identity;
 use crate::raft_types::convert;
 use crate::raft_types::{Entry, LogId, TypeConfig, Vote};
-use crate::store::FirstCorruption;
+use crate::store::ReadFailures;
 use crate::store::opening_error;
 
 /// Maximum size of the entries in one AppendEntries, so that a single message never blocks a slow link.
@@ -45,7 +45,7 @@ struct Inner {
     flusher: Flusher,
     writes: PendingWrites,
     tail: Mutex<Tail>,
-    corruption: FirstCorruption,
+    failures: ReadFailures,
 }
 
 impl LogStore {
@@ -79,14 +79,14 @@ impl LogStore {
                 flusher,
                 writes,
                 tail: Mutex::new(tail),
-                corruption: FirstCorruption::default(),
+                failures: ReadFailures::default(),
             }),
         })
     }
 
-    /// Contains the first corruption that was found while the log was read.
-    pub(crate) fn corruption(&self) -> FirstCorruption {
-        self.inner.corruption.clone()
+    /// What has failed while the log was read.
+    pub(crate) fn failures(&self) -> ReadFailures {
+        self.inner.failures.clone()
     }
 
     pub(crate) fn writes(&self) -> PendingWrites {
@@ -155,7 +155,7 @@ impl LogStore {
     /// Returns the entries in `[start, end)`: at least one if there is any, then as many as fit into `bytes_max`.
     pub(crate) fn read(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {
         let read = self.read_checked(start, end, bytes_max);
-        read.inspect_err(|error| self.inner.corruption.note(error))
+        read.inspect_err(|error| self.inner.failures.note(error))
     }
 
     fn read_checked(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {

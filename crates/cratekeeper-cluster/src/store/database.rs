@@ -12,7 +12,7 @@ use rocksdb::{
     IteratorMode, PrefixRange, ReadOptions, WriteBatch, WriteOptions, properties,
 };
 
-use super::error::{FirstCorruption, StorageError, missing_event};
+use super::error::{ReadFailures, StorageError, missing_event};
 use super::families::{
     FIRST_FORMAT, Family, META_APPLIED, META_FORMAT, META_HEAD, META_MEMBERSHIP, STATE_FORMAT,
 };
@@ -69,7 +69,7 @@ pub(crate) type Row = (Box<[u8]>, Box<[u8]>);
 pub(crate) struct Database {
     db: DB,
     path: PathBuf,
-    corruption: FirstCorruption,
+    failures: ReadFailures,
 }
 
 impl Database {
@@ -130,8 +130,7 @@ impl Database {
             Family::ALL.map(|family| ColumnFamilyDescriptor::new(family.name(), options(family)));
         let db = DB::open_cf_descriptors(&database_options(), path, families)
             .map_err(|error| opening_error(path, error))?;
-        let database =
-            Database { db, path: path.to_owned(), corruption: FirstCorruption::default() };
+        let database = Database { db, path: path.to_owned(), failures: ReadFailures::default() };
         database.check_format()?;
         if database.format()? == 0 {
             let meta = database.family(Family::Meta)?;
@@ -237,12 +236,12 @@ impl Database {
             .map(|family| ColumnFamilyDescriptor::new(family.name(), family_options(*family)));
         let db = DB::open_cf_descriptors_read_only(&options, path, descriptors, false)
             .map_err(reading_error)?;
-        Ok(Database { db, path: path.to_owned(), corruption: FirstCorruption::default() })
+        Ok(Database { db, path: path.to_owned(), failures: ReadFailures::default() })
     }
 
-    /// Contains the first corruption that was found while the database was read.
-    pub(crate) fn corruption(&self) -> &FirstCorruption {
-        &self.corruption
+    /// What has failed while the database was read.
+    pub(crate) fn failures(&self) -> &ReadFailures {
+        &self.failures
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -271,7 +270,7 @@ impl Database {
         // The library would allocate new options for each read.
         static OPTIONS: LazyLock<ReadOptions> = LazyLock::new(ReadOptions::default);
         let found = self.db.get_pinned_cf_opt(self.family(family)?, key, &OPTIONS);
-        Ok(found.inspect_err(|error| self.corruption.note(error))?)
+        Ok(found.inspect_err(|error| self.failures.note(error))?)
     }
 
     pub(crate) fn get_message<M: Message + Default>(
@@ -316,7 +315,7 @@ impl Database {
         let iterator = self.db.iterator_cf_opt(self.family(family)?, options, mode);
         Ok(iterator
             .take_while(move |item| item.as_ref().map_or(true, |(key, _)| key.starts_with(prefix)))
-            .map(|item| Ok(item.inspect_err(|error| self.corruption.note(error))?)))
+            .map(|item| Ok(item.inspect_err(|error| self.failures.note(error))?)))
     }
 
     /// Returns the rows whose keys begin with `prefix`, as of one point in time and without copying them.

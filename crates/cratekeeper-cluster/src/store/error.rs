@@ -5,6 +5,8 @@ use std::io;
 use std::sync::{Arc, OnceLock};
 
 use cratekeeper_domain::NEWEST_LEVEL;
+use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use crate::RELEASE;
 use cratekeeper_base::with_causes;
@@ -44,21 +46,42 @@ pub(crate) fn missing_event(sequence: u64) -> StorageError {
     StorageError::Damaged(format!("event {sequence} is missing"))
 }
 
-/// Records the first corruption that is found while a store is read. Clones share it.
+/// What has failed while a store was read. Clones share it.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct FirstCorruption(Arc<OnceLock<String>>);
+pub(crate) struct ReadFailures {
+    first_corruption: Arc<OnceLock<String>>,
+    /// The data may be intact, so this can end.
+    last_io_error: Arc<Mutex<Option<(Instant, String)>>>,
+}
 
-impl FirstCorruption {
-    /// Records an error if it means corrupt data. Ignores all others.
+impl ReadFailures {
+    /// Records an error if it means corrupt data or a failing disk. Ignores all others.
     pub(crate) fn note(&self, error: &(dyn Error + 'static)) {
         if is_damage(error) {
-            let _ = self.0.set(with_causes(error));
+            let _ = self.first_corruption.set(with_causes(error));
+        } else if std::iter::successors(Some(error), |&it| it.source()).any(is_io_error) {
+            *self.last_io_error.lock() = Some((Instant::now(), with_causes(error)));
         }
     }
 
-    pub(crate) fn found(&self) -> Option<String> {
-        self.0.get().cloned()
+    pub(crate) fn corruption(&self) -> Option<String> {
+        self.first_corruption.get().cloned()
     }
+
+    pub(crate) fn io_error(&self) -> Option<String> {
+        self.last_io_error.lock().as_ref().map(|(_, error)| error.clone())
+    }
+
+    pub(crate) fn forget_io_error_before(&self, time: Instant) {
+        self.last_io_error.lock().take_if(|(at, _)| *at <= time);
+    }
+}
+
+/// A full disk is another condition.
+fn is_io_error(error: &(dyn Error + 'static)) -> bool {
+    error.downcast_ref::<rocksdb::Error>().is_some_and(|error| {
+        error.kind() == rocksdb::ErrorKind::IOError && !error.to_string().contains("No space left")
+    })
 }
 
 /// True if an error means that data has changed since it was written, or is missing. A retry does not help then.

@@ -130,7 +130,7 @@ pub(crate) fn newest_tags(
     let (then, family) = (database.raw().snapshot(), database.family(Family::Meta)?);
     let older_than = |tag: &str| {
         let row = then.get_cf(family, image_tag_order(image, tag));
-        let row = row.inspect_err(|error| database.corruption().note(error))?;
+        let row = row.inspect_err(|error| database.failures().note(error))?;
         let row = row.map(|row| decode::<ImageTagOrderRow>(Family::Meta, &row));
         let row = row.transpose()?;
         let older = row.map(|row| row.older).filter(|older| !older.is_empty());
@@ -390,7 +390,7 @@ fn visit<M: Message + Default>(
         rows.next();
     }
     let status = rows.status();
-    status.inspect_err(|error| database.corruption().note(error))?;
+    status.inspect_err(|error| database.failures().note(error))?;
     Ok(())
 }
 

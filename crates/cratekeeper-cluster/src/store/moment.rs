@@ -39,7 +39,7 @@ impl<'a> Moment<'a> {
     pub(super) fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         let handle = self.database.family(family)?;
         let found = self.snapshot.get_cf_opt(handle, key, self.options());
-        Ok(found.inspect_err(|error| self.database.corruption().note(error))?)
+        Ok(found.inspect_err(|error| self.database.failures().note(error))?)
     }
 
     pub(super) fn message<M: Message + Default>(
@@ -93,6 +93,6 @@ impl<'a> Moment<'a> {
             visit(&key[prefix.len()..], value)?;
             rows.next();
         }
-        Ok(rows.status().inspect_err(|error| self.database.corruption().note(error))?)
+        Ok(rows.status().inspect_err(|error| self.database.failures().note(error))?)
     }
 }

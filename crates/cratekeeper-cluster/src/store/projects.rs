@@ -169,7 +169,7 @@ pub(crate) fn visit_releases(
         rows.next();
     }
     let status = rows.status();
-    status.inspect_err(|error| database.corruption().note(error))?;
+    status.inspect_err(|error| database.failures().note(error))?;
     Ok(true)
 }
 

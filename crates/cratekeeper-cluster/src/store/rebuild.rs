@@ -96,7 +96,7 @@ fn compare(live: &Database, fresh: &Database) -> Result<Vec<String>, StorageErro
             left.next();
             right.next();
         }
-        left.status().inspect_err(|error| live.corruption().note(error))?;
+        left.status().inspect_err(|error| live.failures().note(error))?;
         right.status()?;
         if let Some(key) = left.key().or(right.key()) {
             let key = String::from_utf8_lossy(key);

@@ -149,7 +149,7 @@ impl Texts {
             rows.next();
         }
         let status = rows.status();
-        status.inspect_err(|error| database.corruption().note(error))?;
+        status.inspect_err(|error| database.failures().note(error))?;
         for krate in recorded_crates(database)? {
             texts.keep_mirrored(krate);
         }

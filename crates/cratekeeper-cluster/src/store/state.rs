@@ -310,12 +310,12 @@ impl State {
 
     /// Records corruption that apply or an installation has found.
     pub(crate) fn note(&self, error: &StorageError) {
-        self.live().corruption().note(error);
+        self.live().failures().note(error);
     }
 
     /// Returns the corruption that was found while the live generation was used, if any.
     pub(crate) fn damage(&self) -> Option<String> {
-        self.live().corruption().found()
+        self.live().failures().corruption()
     }
 
     /// Apply calls this after the write that changed these streams, and before the change is reported to anyone.

@@ -72,7 +72,7 @@ impl VersionLog {
             rows.next();
         }
         let status = rows.status();
-        status.inspect_err(|error| database.corruption().note(error))?;
+        status.inspect_err(|error| database.failures().note(error))?;
         unread.retain(|sequence| *sequence <= newest);
         unread.sort_unstable_by_key(|sequence| Reverse(*sequence));
         (self.unread, self.read_until) = (unread, newest);
@@ -115,7 +115,7 @@ impl VersionLog {
             rows.next();
         }
         let status = rows.status();
-        status.inspect_err(|error| database.corruption().note(error))?;
+        status.inspect_err(|error| database.failures().note(error))?;
         Ok(false)
     }
 

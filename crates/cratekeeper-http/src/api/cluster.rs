@@ -212,6 +212,8 @@ fn member_to_api(member: MemberStatus) -> Member {
         lag_entries: member.lag_entries,
         ready: member.ready,
         draining: member.draining,
+        fault: member.diagnosis.fault.map(|fault| fault.label().to_owned()),
+        gives_way: member.diagnosis.gives_way,
         release: member.release,
         feature_level_max: member.feature_level_max,
         free_disk_bytes: member.free_disk_bytes,

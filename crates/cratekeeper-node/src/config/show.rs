@@ -44,15 +44,30 @@ fn add_words(name: &str, value: &Value, words: &mut Vec<String>) {
 }
 
 /// Keys that may differ between nodes, because they concern one node or only how it joined the cluster.
-const NODE_SPECIFIC_KEYS: [(&str, &[&str]); 6] = [
-    ("node", &["data_dir", "name", "role"]),
+const NODE_SPECIFIC_KEYS: [(&str, &[&str]); 8] = [
+    (
+        "node",
+        &["data_dir", "name", "role", "memory_bytes", "index_cache_bytes", "disk_reserve_bytes"],
+    ),
     ("http", &["listen", "tls_certificate", "tls_key"]),
     ("peer", &["listen", "advertise", "tls_certificate", "tls_key", "tls_ca"]),
     ("ops", &["listen"]),
+    ("log", &["level"]),
+    // Nodes find out themselves whether they reach the same storage.
+    ("tarballs", &["directory", "endpoint", "access_key_id", "secret_access_key_file"]),
     ("cache", &["directory", "bytes_max"]),
     (
         "cluster",
-        &["start", "peers", "admin_token", "admin_token_file", "restore_from", "restore_until"],
+        &[
+            "start",
+            "id",
+            "peers",
+            "admin_login",
+            "admin_token",
+            "admin_token_file",
+            "restore_from",
+            "restore_until",
+        ],
     ),
 ];
 

@@ -137,6 +137,21 @@ const NODE: &[Metric] = &[
     ),
     gauge("cratekeeper_ready", &[], "1 if the node accepts requests. The same as `/readyz`."),
     gauge("cratekeeper_write_ready", &[], "1 if writes can succeed. The same as `/readyz/write`."),
+    gauge(
+        "cratekeeper_fault",
+        &["kind"],
+        "1 for the worst fault that this node has: `blob_writes`, `blob_reads`, `replication` or `disk_reads`.",
+    ),
+    gauge(
+        "cratekeeper_gives_way",
+        &[],
+        "1 while this node leaves its clients to nodes that are better off, because of a fault or its disk.",
+    ),
+    gauge(
+        "cratekeeper_clock_offset_seconds",
+        &[],
+        "How far the clock of this node is ahead of a quorum's, or behind it if negative. 0 up to 10 seconds.",
+    ),
     gauge("cratekeeper_draining", &[], "1 while the node is draining or stopping."),
     gauge(
         "cratekeeper_feature_level",

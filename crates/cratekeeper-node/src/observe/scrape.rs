@@ -1,7 +1,7 @@
 //! `/metrics`: recorded metrics, and values that are read from the node for each scrape.
 
 use cratekeeper_base::log_queue;
-use cratekeeper_cluster::{Cluster, DatabaseGauges, Gauges, MemberRole, RaftGauges};
+use cratekeeper_cluster::{Cluster, DatabaseGauges, Fault, Gauges, MemberRole, RaftGauges};
 use cratekeeper_store::Store;
 use metrics_exporter_prometheus::PrometheusHandle;
 
@@ -61,6 +61,13 @@ fn usage(samples: &mut Samples, cluster: &Cluster) {
 }
 
 fn node(samples: &mut Samples, gauges: &Gauges) {
+    for fault in Fault::ALL {
+        let has_it = flag(gauges.diagnosis.fault == Some(fault));
+        samples.put_with("cratekeeper_fault", &[("kind", fault.label())], has_it);
+    }
+    samples.put("cratekeeper_gives_way", flag(gauges.diagnosis.gives_way));
+    samples.put("cratekeeper_clock_offset_seconds", gauges.clock_offset_seconds as f64);
+
     samples.put("cratekeeper_events_sequence", gauges.sequence as f64);
     if let Some(sequence) = gauges.search_sequence {
         samples.put("cratekeeper_search_sequence", sequence as f64);

@@ -61,6 +61,8 @@ pub struct NodeRow {
     pub ready: Option<bool>,
     /// True if the node is about to stop.
     pub draining: bool,
+    /// True if the node leaves its clients to nodes that are better off.
+    pub gives_way: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -215,6 +217,7 @@ impl NodeRow {
     fn readiness(&self) -> Markup {
         match self.ready {
             _ if self.draining => html! { span.badge { "stopping" } },
+            _ if self.gives_way => html! { span.badge.bad { "gives way" } },
             Some(true) => html! { span.badge.good { "ready" } },
             Some(false) if self.is_down() => html! { span.badge.bad { "down" } },
             Some(false) => html! { span.badge.bad { "not ready" } },
@@ -302,6 +305,7 @@ mod tests {
             certificate_expires_at_ms: Some(NOW_MS + 90 * DAY_MS),
             ready: Some(true),
             draining: false,
+            gives_way: false,
         }
     }
 

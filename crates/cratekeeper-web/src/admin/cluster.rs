@@ -72,6 +72,7 @@ fn row(member: MemberStatus) -> NodeRow {
         certificate_expires_at_ms: member.certificate_expires_at_ms,
         ready: member.ready,
         draining: member.draining,
+        gives_way: member.diagnosis.gives_way,
     }
 }
 

@@ -1053,9 +1053,12 @@ pub struct About {
     /// Its name, as configured now. Absent before release 0.3.
     #[prost(string, optional, tag = "21")]
     pub name: ::core::option::Option<::prost::alloc::string::String>,
+    /// Hash of the settings that all nodes should share. Absent before release 0.7.
+    #[prost(string, optional, tag = "22")]
+    pub config_hash: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// What this node has applied. It sends this after each change, and every half second as a sign of life.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Applied {
     /// Index of the newest applied log entry.
     #[prost(uint64, tag = "1")]
@@ -1087,9 +1090,39 @@ pub struct Applied {
     /// Condition of the disk of its data directory: 0 working, 1 low on space, 2 full, 3 slow, 4 stalled. Always 0 before release 0.6.
     #[prost(uint32, tag = "10")]
     pub disk: u32,
+    /// Absent before release 0.7.
+    #[prost(message, optional, tag = "11")]
+    pub diagnosis: ::core::option::Option<Diagnosis>,
     /// Time of its clock, in milliseconds since 1970. Absent before release 0.3.
     #[prost(uint64, optional, tag = "20")]
     pub time_ms: ::core::option::Option<u64>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Diagnosis {
+    /// The worst fault of the node: 0 none, 1 writes to blob storage, 2 reads from it, 3 replication, 4 reads from its disk.
+    #[prost(uint32, tag = "1")]
+    pub fault: u32,
+    #[prost(string, tag = "2")]
+    pub reason: ::prost::alloc::string::String,
+    /// It has left its clients to other nodes.
+    #[prost(bool, tag = "3")]
+    pub gives_way: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ProbeRequest {
+    /// The sender cannot write to its blob storage. The receiver soon tries that, too, even if it has nothing new to write.
+    #[prost(bool, tag = "1")]
+    pub test_writes: bool,
+    /// The reply repeats it, to show that large packets pass.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub padding: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ProbeReply {
+    #[prost(message, optional, tag = "1")]
+    pub report: ::core::option::Option<Applied>,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub padding: ::prost::bytes::Bytes,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct VoteRequest {
@@ -1480,6 +1513,14 @@ pub struct MemberStatus {
     pub certificate_expires_at_ms: ::core::option::Option<u64>,
     #[prost(uint32, tag = "15")]
     pub disk: u32,
+    #[prost(message, optional, tag = "16")]
+    pub diagnosis: ::core::option::Option<Diagnosis>,
+    /// As in About.
+    #[prost(string, optional, tag = "17")]
+    pub config_hash: ::core::option::Option<::prost::alloc::string::String>,
+    /// How far its clock is ahead of a quorum's. 0 for small differences.
+    #[prost(sint64, tag = "18")]
+    pub clock_offset_seconds: i64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RemoveRequest {
@@ -2503,6 +2544,28 @@ pub mod peer_client {
                 .insert(GrpcMethod::new("cratekeeper.peer.v1.Peer", "NewDownloaders"));
             self.inner.unary(req, path, codec).await
         }
+        /// Returns the condition of the receiver. Releases before 0.7 do not support it.
+        pub async fn probe(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ProbeRequest>,
+        ) -> std::result::Result<tonic::Response<super::ProbeReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::CheckedCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/cratekeeper.peer.v1.Peer/Probe",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("cratekeeper.peer.v1.Peer", "Probe"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -2619,6 +2682,11 @@ pub mod peer_server {
             tonic::Response<super::NewDownloadersReply>,
             tonic::Status,
         >;
+        /// Returns the condition of the receiver. Releases before 0.7 do not support it.
+        async fn probe(
+            &self,
+            request: tonic::Request<super::ProbeRequest>,
+        ) -> std::result::Result<tonic::Response<super::ProbeReply>, tonic::Status>;
     }
     /// Calls between members of a cluster. The metadata of each call names the sender and the receiver (`ck-cluster`, `ck-from`,
     /// `ck-from-incarnation`, `ck-to`, `ck-to-incarnation`). If these are wrong, the call is refused with FAILED_PRECONDITION.
@@ -3343,6 +3411,49 @@ pub mod peer_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = NewDownloadersSvc(inner);
+                        let codec = crate::CheckedCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/cratekeeper.peer.v1.Peer/Probe" => {
+                    #[allow(non_camel_case_types)]
+                    struct ProbeSvc<T: Peer>(pub Arc<T>);
+                    impl<T: Peer> tonic::server::UnaryService<super::ProbeRequest>
+                    for ProbeSvc<T> {
+                        type Response = super::ProbeReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ProbeRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Peer>::probe(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ProbeSvc(inner);
                         let codec = crate::CheckedCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -1,7 +1,10 @@
 //! Whether the cluster works, and what to do if it does not. The page **Cluster**, the API and `cratekeeper cluster status` say the same.
 
-use cratekeeper_base::now_ms;
-use cratekeeper_cluster::{ClusterStatus, DiskCondition, MemberRole, MemberStatus, ReadError};
+use std::collections::BTreeMap;
+
+use cratekeeper_cluster::{
+    ClusterStatus, Diagnosis, DiskCondition, Fault, MemberRole, MemberStatus, ReadError,
+};
 use cratekeeper_domain::Timestamp;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_services::app::{App, ReadAccess};
@@ -39,7 +42,7 @@ pub struct HealthReport {
 pub async fn examine(app: &App) -> Result<(ClusterStatus, HealthReport), ReadError> {
     let mut status = app.cluster.status().await?;
     if app.cluster.has_quorum() {
-        let verdict = with_majority(&status.members, app.store.troubles(), now_ms());
+        let verdict = with_majority(&status.members, app.store.troubles(), app.cluster.time_ms());
         return Ok((status, verdict));
     }
     // Raft remembers the last leader, but it may be the one that has failed.
@@ -47,11 +50,7 @@ pub async fn examine(app: &App) -> Result<(ClusterStatus, HealthReport), ReadErr
     for member in &mut status.members {
         member.leader = false;
     }
-    let mut verdict = without_majority(
-        app.cluster.missing_voters(),
-        app.settings.read_access == ReadAccess::Authenticated,
-        app.cluster.must_have_caught_up().is_ok(),
-    );
+    let mut verdict = without_majority(app.cluster.missing_voters(), builds_without_majority(app));
     let own = status.members.iter().find(|it| it.this_node && it.disk >= DiskCondition::Full);
     if let Some(own) = own {
         let waits = format!("{} is waiting for its disk.", own.name);
@@ -61,24 +60,25 @@ pub async fn examine(app: &App) -> Result<(ClusterStatus, HealthReport), ReadErr
     Ok((status, verdict))
 }
 
-fn without_majority(
-    missing: Option<String>,
-    members_only: bool,
-    serves_reads: bool,
-) -> HealthReport {
-    let builds = if members_only {
+fn builds_without_majority(app: &App) -> &'static str {
+    if app.cluster.knows_tokens_now() {
+        "Builds continue to work on this node. It accepts tokens until `registry.token_trust_seconds` have passed."
+    } else if app.settings.read_access == ReadAccess::Authenticated {
         "Builds fail as well, because tokens cannot be checked."
-    } else if serves_reads {
+    } else if app.cluster.must_have_caught_up().is_ok() {
         "Builds without a token continue to work."
     } else {
         "Builds fail on this node, because it has not caught up since its start. Do not restart nodes that still serve them."
-    };
+    }
+}
+
+fn without_majority(missing: Option<String>, builds: &str) -> HealthReport {
     let missing = missing.map(|missing| format!("{missing}."));
     let known = [
-        "This node cannot reach a quorum of the voters, so nothing can be published or changed.",
+        "This node cannot reach a quorum of the voters, so nothing can be published or changed through it. Ask another node for the status, because only this one may be cut off.",
         builds,
     ];
-    let advice = "Start the stopped nodes, or repair the network between them. If most volumes are permanently lost, follow \"Disaster recovery\" in the documentation.";
+    let advice = "If no node has a quorum, start the stopped nodes, or repair the network between them. If most volumes are permanently lost, follow \"Disaster recovery\" in the documentation.";
     let findings = known.into_iter().map(str::to_owned);
     HealthReport {
         health: Health::NoMajority,
@@ -103,7 +103,9 @@ fn problems(members: &[MemberStatus], now_ms: u64) -> Vec<String> {
             "There is no leader at the moment, so changes wait. An election takes about 2 seconds.";
         problems.push(election.to_owned());
     }
-    problems.extend(members.iter().filter_map(|it| disk_problem(it).or_else(|| problem(it))));
+    problems.extend(members.iter().filter_map(|it| condition_problem(it).or_else(|| problem(it))));
+    problems.extend(members.iter().filter_map(clock_problem));
+    problems.extend(configuration_problem(members));
     let certificates = members.iter();
     problems.extend(certificates.filter_map(|member| certificate_problem(member, now_ms)));
     let (voters, ready) = voters(members);
@@ -128,6 +130,51 @@ fn problem(member: &MemberStatus) -> Option<String> {
         _ => " is running, but not ready. /readyz on its ops port gives the reason.",
     };
     Some(format!("{}{problem}", member.name))
+}
+
+fn condition_problem(member: &MemberStatus) -> Option<String> {
+    let Diagnosis { fault, reason, gives_way } = &member.diagnosis;
+    let fault = fault.map(|fault| {
+        let advice = match fault {
+            Fault::BlobWrites | Fault::BlobReads => {
+                "Check the storage, and this node's key, endpoint, CA and proxy."
+            }
+            Fault::Replication => "Check the network between the nodes, especially its MTU.",
+            Fault::DiskReads => "Check its volume. If the errors continue, replace the node.",
+        };
+        format!("{} {fault}: {}. {advice}", member.name, reason.trim_end_matches('.'))
+    });
+    let decision = gives_way.then(|| "It has left its clients to the other nodes.".to_owned());
+
+    let sentences: Vec<String> =
+        [disk_problem(member), fault, decision].into_iter().flatten().collect();
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+fn clock_problem(member: &MemberStatus) -> Option<String> {
+    let (name, seconds) = (&member.name, member.clock_offset_seconds.unsigned_abs());
+    let side = if member.clock_offset_seconds > 0 { "ahead" } else { "behind" };
+    (seconds > 0).then(|| {
+        format!("The clock of {name} is {seconds} seconds {side}. Check its time synchronization.")
+    })
+}
+
+/// Releases have different keys and defaults, so only nodes with the leader's release are compared.
+fn configuration_problem(members: &[MemberStatus]) -> Option<String> {
+    let release = &members.iter().find(|it| it.leader)?.release;
+    let mut by_hash: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for member in members.iter().filter(|it| it.release == *release) {
+        if let Some(hash) = &member.config_hash {
+            by_hash.entry(hash).or_default().push(&member.name);
+        }
+    }
+
+    let mut groups: Vec<String> = by_hash.values().map(|names| names.join(", ")).collect();
+    groups.sort();
+    (groups.len() > 1).then(|| format!(
+        "The nodes have different configurations: one on {}. Unless an update is in progress, compare `cratekeeper config show` on them.",
+        groups.join("; another on ")
+    ))
 }
 
 fn disk_problem(member: &MemberStatus) -> Option<String> {
@@ -200,6 +247,9 @@ mod tests {
             feature_level_max: None,
             free_disk_bytes: None,
             disk: DiskCondition::Working,
+            diagnosis: Diagnosis::default(),
+            config_hash: Some("same".to_owned()),
+            clock_offset_seconds: 0,
             certificate_expires_at_ms: Some(NOW_MS + 90 * DAY_MS),
         }
     }
@@ -251,13 +301,32 @@ mod tests {
     }
 
     #[test]
+    fn faults_clocks_and_configurations_name_their_nodes() {
+        let mut members = [1, 2, 3, 4].map(member);
+        members[0].clock_offset_seconds = -3600;
+        members[1].diagnosis = Diagnosis {
+            fault: Some(Fault::BlobReads),
+            reason: "access denied".to_owned(),
+            gives_way: true,
+        };
+        members[2].config_hash = Some("other".to_owned());
+        members[3].config_hash = Some("newer".to_owned());
+        members[3].release = Some("9.0.0".to_owned());
+        insta::assert_snapshot!(findings(&members), @r"
+        degraded: node-2 cannot reach its blob storage: access denied. Check the storage, and this node's key, endpoint, CA and proxy. It has left its clients to the other nodes.
+        The clock of node-1 is 3600 seconds behind. Check its time synchronization.
+        The nodes have different configurations: one on node-1, node-2; another on node-3. Unless an update is in progress, compare `cratekeeper config show` on them.
+        ");
+    }
+
+    #[test]
     fn without_a_majority_the_missing_voters_are_named() {
         let missing = "2 of 3 voters do not answer: `node-1`, `node-3`".to_owned();
-        insta::assert_snapshot!(without_majority(Some(missing), false, true).findings.join("\n"), @r#"
-        This node cannot reach a quorum of the voters, so nothing can be published or changed.
+        insta::assert_snapshot!(without_majority(Some(missing), "Builds without a token continue to work.").findings.join("\n"), @r#"
+        This node cannot reach a quorum of the voters, so nothing can be published or changed through it. Ask another node for the status, because only this one may be cut off.
         Builds without a token continue to work.
         2 of 3 voters do not answer: `node-1`, `node-3`.
-        Start the stopped nodes, or repair the network between them. If most volumes are permanently lost, follow "Disaster recovery" in the documentation.
+        If no node has a quorum, start the stopped nodes, or repair the network between them. If most volumes are permanently lost, follow "Disaster recovery" in the documentation.
         "#);
     }
 }
