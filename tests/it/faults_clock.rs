@@ -98,6 +98,14 @@ async fn tokens_expire_by_the_time_of_the_quorum() {
     }
     wait_for_reported_offset(&cluster, follower, -HOUR).await;
     assert_reads(401).await;
+
+    // The next leader hears only two clocks, one of which is wrong.
+    let leader = (follower + 2) % 3;
+    cluster.nodes[leader].process().signal("STOP");
+    let survivor = &cluster.nodes[follower];
+    wait_until("another node leads", async || survivor.probe("/readyz/write").await).await;
+    wait_for_reported_offset(&cluster, follower, -HOUR).await;
+    assert_reads(401).await;
 }
 
 /// Waits until the metric and the status show that the clock of a node is this many seconds ahead.
@@ -112,7 +120,7 @@ async fn wait_for_reported_offset(cluster: &Cluster, place: usize, seconds: i64)
     let subject = format!("The clock of {} is", node.name);
     let direction = if seconds < 0 { "seconds behind" } else { "seconds ahead" };
     wait_until("the status shows the clock", async || {
-        let status = cluster.admin().cluster().await;
+        let status = cluster.admin_at(place).cluster().await;
         let findings = status["findings"].to_string();
         status["health"] == "degraded"
             && findings.contains(&subject)

@@ -97,7 +97,7 @@ async fn a_needed_node_stops_after_its_maximum_drain_time() {
     let stopping = cluster.nodes[leader].stop().await;
     assert!(Duration::from_secs(2) <= stopping, "it took {stopping:?}");
     let said = cluster.nodes[leader].said();
-    let warning = "only 1 of 3 voters are ready, but 2 are required";
+    let warning = "only 1 of 3 voters are ready and healthy, but 2 are required";
     assert!(said.contains(warning), "{said}");
 }
 

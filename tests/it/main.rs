@@ -38,6 +38,7 @@ mod faults_store;
 mod faults_tokens;
 mod feeds;
 mod fuzzing;
+mod giving_way;
 mod histories;
 mod hostile_archives;
 mod hostile_http;

@@ -64,12 +64,12 @@ impl Condition {
         self.fault.is_some() || self.disk.problem().is_some()
     }
 
-    /// True if the node takes log entries without delay.
+    /// True if the node accepts log entries without delay.
     pub(crate) fn can_vote(self) -> bool {
         self.disk <= DiskCondition::Low
     }
 
-    /// A node that takes no entries soon serves nothing. One that is only low on space serves every read.
+    /// A node that accepts no entries soon serves nothing. One that is only low on space serves every read.
     fn rank(self) -> impl Ord {
         (self.disk.max(DiskCondition::Low), self.fault, self.disk)
     }

@@ -20,7 +20,7 @@ const LAG_ENTRIES_MAX: u64 = 1_000;
 const BACKOFF_MIN: Duration = Duration::from_secs(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(600);
 
-/// What another voter has said about itself.
+/// What another voter has reported about itself.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Report {
     pub(crate) node: u64,
@@ -78,7 +78,11 @@ pub(crate) struct Decision {
     pub(crate) successors: Vec<u64>,
     /// Those of them that would soon step down again. They lead only if this node stops.
     pub(crate) worse_off: Vec<u64>,
-    /// One of them is ready, and has a working or better disk.
+    /// A successor is ready and accepts entries, whatever its faults are.
+    pub(crate) has_ready_successor: bool,
+    /// The first successor is better off than this node.
+    pub(crate) has_better_successor: bool,
+    /// A successor is ready, has no worse fault, and has a working or better disk.
     pub(crate) can_hand_over: bool,
     /// Set if a drain must wait: the number of voters that would continue to work.
     pub(crate) too_few_remain: Option<usize>,
@@ -107,12 +111,18 @@ pub(crate) fn decide(mut survey: Survey, mut memory: Memory) -> Decision {
     let resigns_for_fault =
         leaves_for_fault || (has_lasted && own.fault >= Some(Fault::Replication));
 
+    survey.reports.sort_by_key(|it| {
+        (!it.condition.can_vote(), !it.serves(), it.condition, it.lag_entries, Reverse(it.node))
+    });
+    let best = survey.reports.first();
     let is_worse = |it: &&Report| it.condition.has_problem() && own < it.condition;
     Decision {
         gives_way: leaves_for_disk || leaves_for_fault || is_held,
         steps_down: survey.leads
             && (resigns_for_disk || (resigns_for_fault && memory.step_downs.permits(now))),
-        successors: survey.successors(),
+        successors: survey.reports.iter().map(|it| it.node).collect(),
+        has_ready_successor: best.is_some_and(|it| it.serves() && it.condition.can_vote()),
+        has_better_successor: best.is_some_and(|it| it.condition < own),
         worse_off: survey.reports.iter().filter(is_worse).map(|it| it.node).collect(),
         can_hand_over,
         too_few_remain: Some(survey.remaining()).filter(|count| !survey.is_quorum(*count)),
@@ -155,7 +165,7 @@ impl Survey {
 
     /// A start ends only on evidence. Otherwise, one lost answer would let a bad update continue.
     fn continue_start(&self, mut start: Start) -> Option<Start> {
-        self.condition.fault.filter(|fault| fault.is_of_blob_storage())?;
+        let own = self.condition.fault?;
         if self.is_catching_up || self.without_fault().any(Report::serves) {
             start.doubt_until = self.now + START_DOUBT;
         }
@@ -163,24 +173,20 @@ impl Survey {
             return Some(Start { has_seen_better: true, ..start });
         }
 
-        let sharing = self.reports.len() + usize::from(self.voters.contains(&self.node));
+        let faults = self.reports.iter().filter_map(|it| it.condition.fault);
+        let sharing = faults.filter(|it| *it == own || it.is_of_blob_storage()).count()
+            + usize::from(self.voters.contains(&self.node));
         let is_shared = (sharing == self.voters.len() && sharing > 0 && !start.has_seen_better)
             || (self.is_quorum(sharing) && start.doubt_until <= self.now);
         (!is_shared).then_some(start)
     }
 
-    fn successors(&self) -> Vec<u64> {
-        let mut reports = self.reports.clone();
-        reports.sort_by_key(|it| {
-            (!it.condition.can_vote(), !it.serves(), it.condition, it.lag_entries, Reverse(it.node))
-        });
-        reports.iter().map(|it| it.node).collect()
-    }
-
-    /// If several nodes drain at the same time, the one with the lowest ID stops first. It can count the others, because they wait for it.
-    /// A problem that this node shares does not count, because the restart may be its repair.
+    /// If several nodes drain at the same time, the worst one stops first, or else the one with the lowest ID. It can count the others,
+    /// because they wait for it. A problem that this node shares does not count, because the restart may be its repair.
     fn remaining(&self) -> usize {
-        let stays = |it: &&Report| it.ready || (it.draining && self.node < it.node);
+        let stays = |it: &&Report| {
+            it.ready || (it.draining && (it.condition < self.condition || self.node < it.node))
+        };
         self.no_worse().filter(stays).filter(|it| it.lag_entries <= LAG_ENTRIES_MAX).count()
     }
 }

@@ -173,7 +173,7 @@ proptest! {
         prop_assert!(!model.tick(&[WORKING; NODES_MAX], &ON_TIME)[0].gives_way);
     }
 
-    /// In the model, the node always leads again at once.
+    /// In the model, the node always leads again immediately.
     #[test]
     fn a_flapping_fault_causes_no_series_of_elections(fault in faulty(), on in 1..90_u64, off in 1..60_u64) {
         let mut model = Model::running(3);
@@ -198,7 +198,7 @@ fn a_starting_node_without_answers_serves_only_after_it_has_caught_up() {
 }
 
 #[test]
-fn disks_count_at_once_also_while_all_lack_the_bucket() {
+fn disks_count_immediately_also_while_all_lack_the_bucket() {
     use DiskCondition::{Full, Low, Slow, Stalled, Working};
     for (disks, gives_way, steps_down) in [
         ([Stalled, Working, Low], true, true),
@@ -240,6 +240,10 @@ fn a_drain_waits_for_voters_that_lag_are_not_ready_or_drain_first() {
     let draining = |it| Report { ready: false, draining: true, ..it };
     assert!(!waits(0, draining), "it counts on the one that waits");
     assert!(waits(1, draining), "it waits for the one that goes");
+
+    let mut sick = Model::running(3).survey(1, &[WORKING, NO_BUCKET, WORKING], &ON_TIME);
+    sick.reports[0] = draining(sick.reports[0]);
+    assert_eq!(decide(sick, Memory::default()).too_few_remain, None, "the worst one goes first");
 }
 
 #[test]

@@ -28,6 +28,18 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "A leader whose disk has stalled keeps the leadership.",
     },
     FaultDescription {
+        name: "lost-bucket-ignored",
+        sentence: "A running node that cannot reach the bucket reports no fault.",
+    },
+    FaultDescription {
+        name: "starting-node-not-held",
+        sentence: "A starting node becomes ready although only its peers reach the bucket.",
+    },
+    FaultDescription {
+        name: "stuck-leader-sends-heartbeats",
+        sentence: "A leader whose entries reach no follower keeps sending heartbeats.",
+    },
+    FaultDescription {
         name: "syncs-not-watched",
         sentence: "A sync that never ends goes unnoticed.",
     },

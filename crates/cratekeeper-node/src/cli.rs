@@ -96,7 +96,7 @@ async fn run(matches: ArgMatches, global: Global) -> anyhow::Result<()> {
 
 async fn serve(arguments: ServeArguments) -> anyhow::Result<()> {
     let (config, settings) = configuration::read(arguments.configuration.clone())?;
-    let observed = observe::install(&settings)?;
+    let observed = observe::install(&config, &settings)?;
     tracing::info!(version = VERSION.as_str(), configuration = one_line(&config)?, "starting");
     settings.apply_memory_budget();
     let ignored = ignored_settings(environment());

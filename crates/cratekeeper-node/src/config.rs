@@ -24,5 +24,5 @@ pub(crate) use settings::{
     DrainSettings, LogFormat, LogSettings, RestoreSettings, Settings, StartSettings,
     TarballSettings,
 };
-pub(crate) use show::{has_secrets, json, one_line, toml_text};
+pub(crate) use show::{has_secrets, json, one_line, shared_hash, toml_text};
 pub(crate) use validate::{Stores, cluster_id, path_warning, relative_store, stores, validate};

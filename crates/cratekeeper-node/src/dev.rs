@@ -172,7 +172,7 @@ async fn run_here(
     (config, settings): (ConfigFile, Settings),
     greet: impl FnOnce() -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
-    let observed = observe::install(&settings)?;
+    let observed = observe::install(&config, &settings)?;
     settings.apply_memory_budget();
     entries[0].pid = Some(std::process::id());
     directory.write_nodes(entries)?;

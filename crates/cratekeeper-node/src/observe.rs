@@ -16,7 +16,7 @@ pub(crate) use scrape::scrape;
 pub(crate) use traces::Traces;
 
 use self::catalogue::Kind;
-use crate::config::Settings;
+use crate::config::{ConfigFile, Settings, shared_hash};
 
 /// Result of [`install`].
 pub(crate) struct Telemetry {
@@ -26,11 +26,11 @@ pub(crate) struct Telemetry {
 }
 
 /// Sets up logs, metrics and traces. Call it once per process, on the runtime, before the node starts.
-pub(crate) fn install(settings: &Settings) -> anyhow::Result<Telemetry> {
+pub(crate) fn install(config: &ConfigFile, settings: &Settings) -> anyhow::Result<Telemetry> {
     let traces = Traces::start(&settings.name)?;
     let level = logs::install(&settings.log, traces.as_ref())?;
     let metrics = install_metrics()?;
-    let hash = settings.shared_hash.clone();
+    let hash = shared_hash(config)?;
     metrics::gauge!("cratekeeper_config_info", "hash" => hash).set(1.0);
     Ok(Telemetry { metrics, level, traces })
 }

@@ -45,6 +45,8 @@ pub enum StoreFault {
     SlowDown,
     /// 403.
     Forbidden,
+    /// 403 for uploads.
+    ReadOnly,
     /// Resets the connection in the middle of the body of an upload or a download.
     Reset,
     /// Forwards each request, but loses the answer to a change.
@@ -201,6 +203,9 @@ async fn answer(
             return Ok(shared.refuse(StatusCode::SERVICE_UNAVAILABLE, "SlowDown"));
         }
         StoreFault::Forbidden => {
+            return Ok(shared.refuse(StatusCode::FORBIDDEN, "AccessDenied"));
+        }
+        StoreFault::ReadOnly if request.method() == Method::PUT => {
             return Ok(shared.refuse(StatusCode::FORBIDDEN, "AccessDenied"));
         }
         StoreFault::SlowUploads(delay) if is_tarball_upload(&request) => {

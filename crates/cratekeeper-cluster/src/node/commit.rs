@@ -100,7 +100,7 @@ impl Node {
         }
 
         if self.could_hand_over(member) {
-            // The disk watch is about to transfer the leadership. The next leader accepts the command.
+            // This node is about to transfer the leadership. The next leader accepts the command.
             Err(CallError::NotLeader(None))
         } else {
             Err(ExecuteError::DiskFull.into())

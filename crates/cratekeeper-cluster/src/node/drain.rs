@@ -48,7 +48,7 @@ impl Node {
                 Some(status) => match self.too_few_remain(member, &status) {
                     None => return Ok(()),
                     Some(fit) => format!(
-                        "without this node, only {fit} of {} voters are ready, but {quorum} are required",
+                        "without this node, only {fit} of {} voters are ready and healthy, but {quorum} are required",
                         voters.len()
                     ),
                 },

@@ -34,7 +34,7 @@ pub(crate) async fn keep_deciding(node: Arc<Node>) {
         let reports =
             if condition.has_problem() { member.ask_voters(condition).await } else { Vec::new() };
         let survey = node.survey(member, reports);
-        // Reports from before a change would hide that the others share it. And after a pause of the process, a stall ends at once.
+        // Reports from before a change would hide that the others share it. And after a pause of the process, a stall ends immediately.
         if survey.condition != condition {
             continue;
         }
@@ -45,7 +45,7 @@ pub(crate) async fn keep_deciding(node: Arc<Node>) {
         node.report();
         log_decision(&mut gave_way, decision.gives_way);
         if decision.steps_down && !node.is_quorum_full(member) {
-            node.step_down(condition, commit_wait).await;
+            node.step_down(member, commit_wait).await;
         }
 
         if timeout(DECISION_INTERVAL, node.stopping.cancelled()).await.is_ok() {
@@ -72,12 +72,15 @@ fn log_decision(gave_way: &mut bool, gives_way: bool) {
 
 impl Node {
     /// A transfer needs a successor with the whole log. If entries are stuck here, the others must elect one without them.
-    async fn step_down(self: &Arc<Node>, condition: Condition, commit_wait: Duration) {
-        if condition.fault >= Some(Fault::Replication) && commit_wait >= PEER_TIMEOUT {
+    async fn step_down(self: &Arc<Node>, member: &JoinedNode, commit_wait: Duration) {
+        if self.health.condition().fault >= Some(Fault::Replication) && commit_wait >= PEER_TIMEOUT
+        {
             tracing::warn!("this leader pauses its heartbeats, so that the others elect a new one");
             self.host.delays.resign();
-        } else if let Err(error) = self.step_aside(Instant::now() + PEER_TIMEOUT).await {
-            tracing::warn!(%error, "cannot leave the leadership to a node that is better off");
+        } else if self.decide_as_leader(member).has_better_successor
+            && let Err(error) = self.step_aside(Instant::now() + PEER_TIMEOUT).await
+        {
+            tracing::warn!(%error, "cannot transfer the leadership to a healthier node");
         }
     }
 
@@ -138,13 +141,11 @@ impl JoinedNode {
         deadline: Instant,
     ) -> Option<Report> {
         let status = self.network.status(node, at, deadline).await.ok()?;
-        let mut report = report_in(status.members.iter().find(|it| it.node == node)?)?;
-        if own.fault.is_some_and(Fault::is_of_blob_storage)
-            && !matches!(self.network.read_record(node, at, deadline).await, Ok(Some(_)))
-        {
-            report.condition.fault = own.fault;
+        // A failure does not prove that the fault is shared, so it counts like a missing answer.
+        if own.fault.is_some_and(Fault::is_of_blob_storage) {
+            self.network.read_record(node, at, deadline).await.ok()??;
         }
-        Some(report)
+        report_in(status.members.iter().find(|it| it.node == node)?)
     }
 
     fn report_of(&self, node: u64, report: &AppliedReport) -> Report {

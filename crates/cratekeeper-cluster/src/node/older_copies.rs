@@ -34,7 +34,7 @@ const FIRST_INTERVALS: u32 = 30;
 const UNDISPUTED_FOR: Duration = Duration::from_secs(20);
 /// An unavailable store must not keep a node from starting.
 const STORE_TIMEOUT: Duration = Duration::from_secs(2);
-/// The same while the node runs. A store that is only slow is no fault.
+/// The same while the node runs. A store that is only slow is not a fault.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What a process needs to keep its record.

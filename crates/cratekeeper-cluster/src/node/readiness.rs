@@ -71,7 +71,9 @@ impl Node {
             && (leader.diagnosis.fault >= Some(Fault::Replication)
                 || leader.disk == DiskCondition::Stalled)
         {
-            return Some("the leader cannot make changes; `cratekeeper cluster status` says why");
+            return Some(
+                "the leader cannot make changes; `cratekeeper cluster status` shows the cause",
+            );
         }
 
         // A voter answers heartbeats even if it cannot write.
@@ -217,7 +219,7 @@ impl Node {
     fn replication_check(&self) -> Check {
         let fault =
             [Probe::Echo, Probe::Commits].into_iter().find_map(|it| self.health.fault_of(it));
-        self.own_check("replication", fault, "this node knows of no changes that are stuck")
+        self.own_check("replication", fault, "no changes are stuck on this node")
     }
 
     fn disk_problem(&self) -> Option<String> {

@@ -17,7 +17,7 @@ use crate::store::{Family, StorageError};
 /// Time between the end of a pass and the start of the next one. The first pass starts when the node is ready.
 const SCRUB_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 const DUE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Minimum time between a read error and the next pass. An error in this time outlasts that pass, which does not read every block.
+/// Minimum time between a read error and the next pass. A pass does not read every block, so it clears only errors from before this pause.
 const RECHECK_PAUSE: Duration = Duration::from_secs(10);
 /// Limits the speed, because requests need the disk at the same time.
 const BYTES_PER_SECOND: u64 = 64 << 20;
@@ -28,10 +28,10 @@ const SNAPSHOT_RETRY_INTERVAL: Duration = Duration::from_secs(60);
 /// Runs until the node stops. Corruption that it finds is recorded like that of any other read. `watch_storage` then stops the node, or
 /// replaces the snapshot if only that is corrupt.
 pub(crate) async fn keep_scrubbing(node: Arc<Node>) {
-    let (mut due, mut lasted) = (Instant::now(), Duration::ZERO);
+    let (mut due, mut recheck_pause) = (Instant::now(), RECHECK_PAUSE);
     loop {
         let (since, has_failed) = (Instant::now(), node.read_error().is_some());
-        let pause = if has_failed { RECHECK_PAUSE.max(lasted) } else { DUE_CHECK_INTERVAL };
+        let pause = if has_failed { recheck_pause } else { DUE_CHECK_INTERVAL };
         tokio::select! {
             () = node.stopping.cancelled() => return,
             () = sleep(pause) => {}
@@ -42,10 +42,13 @@ pub(crate) async fn keep_scrubbing(node: Arc<Node>) {
 
         let (began, reading) = (Instant::now(), node.clone());
         let result = spawn_blocking(move || reading.read_everything(since)).await;
-        (due, lasted) = (Instant::now() + SCRUB_INTERVAL, began.elapsed());
+        due = Instant::now() + SCRUB_INTERVAL;
+        // A failing disk gets at least as much rest as work.
+        recheck_pause =
+            node.read_error().map_or(RECHECK_PAUSE, |_| RECHECK_PAUSE.max(began.elapsed()));
         match result {
             Ok(Ok(bytes)) => {
-                let ms = lasted.as_millis();
+                let ms = began.elapsed().as_millis();
                 tracing::info!(bytes, ms, "disk scrub finished: all data is intact");
             }
             Ok(Err(error)) => tracing::error!(error = with_causes(&error), "disk scrub failed"),

@@ -244,7 +244,7 @@ impl Node {
             }
             StoreUse::Different { .. } => {}
         }
-        if self.could_hand_over(member)
+        if self.decide_as_leader(member).has_ready_successor
             && let Err(error) = self.step_aside(Instant::now() + HAND_OVER_TIMEOUT).await
         {
             tracing::warn!(%error, "this node uses another tarball store, and leadership could not be transferred");

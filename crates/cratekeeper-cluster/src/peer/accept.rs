@@ -82,8 +82,7 @@ impl Port {
         };
         match (self.tls.clone(), first[0] == TLS_HANDSHAKE) {
             (None, false) => {
-                let connection =
-                    PeerConnection { certificate: None, trust: CancellationToken::new() };
+                let connection = PeerConnection::new(None, CancellationToken::new());
                 self.serve(stream, connection).await;
             }
             (Some(tls), true) => self.secure(stream, from, &tls).await,
@@ -127,10 +126,7 @@ impl Port {
         });
         match judged {
             Ok(facts) => {
-                let connection = PeerConnection {
-                    certificate: Some(Arc::new(facts)),
-                    trust: current.trust.child_token(),
-                };
+                let connection = PeerConnection::new(Some(facts), current.trust.child_token());
                 self.serve(stream, connection).await;
             }
             Err(why) => self.refuse(stream, from, &why).await,

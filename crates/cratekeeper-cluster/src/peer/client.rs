@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use cratekeeper_wire::pb::peer as pb;
 use cratekeeper_wire::pb::peer::peer_client::PeerClient;
-use futures::Stream;
+use futures::{Stream, StreamExt, future};
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, stream_append_sequential};
@@ -223,6 +223,8 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
             let trust = self.network.dialer.trust();
             let (client, stamp) = self.client(Purpose::Append)?;
             let connection = self.network.peers.connect(self.node);
+            let delays = self.network.delays.clone();
+            let input = input.take_while(move |_| future::ready(!delays.has_resigned()));
             append::open(client, &stamp, input, connection, trust, &mut self.resend_delay).await
         })
     }

@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tonic::transport::server::Connected;
 
@@ -16,6 +18,8 @@ use crate::certificates::CertificateFacts;
 
 /// Time for running calls to finish after the connection's authorities are no longer trusted. Then the connection is cut.
 pub(super) const UNTRUSTED_CALLS_TIMEOUT: Duration = Duration::from_secs(20);
+/// Limits how often a caller with a wrong address reconnects.
+const MISDIRECTED_AGE_MIN: Duration = Duration::from_secs(1);
 
 /// What the calls on a connection know about it.
 #[derive(Debug, Clone)]
@@ -24,6 +28,29 @@ pub(super) struct PeerConnection {
     pub(super) certificate: Option<Arc<CertificateFacts>>,
     /// Cancelled when the connection must be replaced. Long-running calls watch it and end.
     pub(super) trust: CancellationToken,
+    /// When it was opened. `None` once a call for this node has arrived.
+    unproven_since: Arc<Mutex<Option<Instant>>>,
+}
+
+impl PeerConnection {
+    pub(super) fn new(
+        certificate: Option<CertificateFacts>,
+        trust: CancellationToken,
+    ) -> PeerConnection {
+        let unproven_since = Arc::new(Mutex::new(Some(Instant::now())));
+        PeerConnection { certificate: certificate.map(Arc::new), trust, unproven_since }
+    }
+
+    /// Closes a connection whose calls are all for another node, so that the caller resolves the name again. While a node replaces one
+    /// with the same address, calls for both share a connection, which must stay open.
+    pub(super) fn note_call(&self, is_for_this_node: bool) {
+        let mut unproven_since = self.unproven_since.lock();
+        if is_for_this_node {
+            *unproven_since = None;
+        } else if unproven_since.is_some_and(|since| since.elapsed() >= MISDIRECTED_AGE_MIN) {
+            self.trust.cancel();
+        }
+    }
 }
 
 /// The byte stream of a connection, until the connection is cut.
@@ -105,15 +132,27 @@ impl<S> Connected for PeerStream<S> {
 #[cfg(test)]
 mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::time::Instant;
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_connection_closes_only_if_all_its_calls_are_for_another_node() {
+        for is_shared in [false, true] {
+            let connection = PeerConnection::new(None, CancellationToken::new());
+            connection.note_call(is_shared);
+            assert!(!connection.trust.is_cancelled());
+
+            tokio::time::advance(MISDIRECTED_AGE_MIN).await;
+            connection.note_call(false);
+            assert_eq!(connection.trust.is_cancelled(), !is_shared);
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_connection_closes_soon_after_its_trust_is_revoked() {
         let (here, mut there) = tokio::io::duplex(64);
         let (trust, over) = (CancellationToken::new(), CancellationToken::new());
-        let connection = PeerConnection { certificate: None, trust: trust.clone() };
+        let connection = PeerConnection::new(None, trust.clone());
         let mut bounded = PeerStream::new(here, connection, over.clone());
         trust.cancel();
         there.write_all(b"last").await.unwrap();

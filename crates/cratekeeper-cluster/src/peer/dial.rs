@@ -43,7 +43,7 @@ pub(crate) const MESSAGE_BYTES_MAX: usize = 16 * 1024 * 1024;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(4);
-/// Calls for admission name no receiver, so a wrong one does not close their connection.
+/// Calls for admission name no receiver, so a node that gets one by mistake does not close the connection.
 const ADMISSION_REUSED_FOR: Duration = Duration::from_secs(10);
 
 /// What a connection is used for. Each purpose has its own connection.
@@ -285,8 +285,7 @@ async fn secure(
     let facts = CertificateFacts::read(shown)
         .map_err(|why| format!("shows an invalid certificate: {why}"))?;
     tls.check_cluster(&facts).map_err(|why| format!("shows a certificate that {why}"))?;
-    let connection =
-        PeerConnection { certificate: Some(Arc::new(facts)), trust: current.trust.clone() };
+    let connection = PeerConnection::new(Some(facts), current.trust.clone());
     Ok(PeerStream::new(stream, connection, CancellationToken::new()))
 }
 

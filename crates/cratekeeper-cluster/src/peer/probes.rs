@@ -12,7 +12,7 @@ use super::reports::AppliedReport;
 use crate::condition::Fault;
 use crate::raft_types::Member;
 
-/// More than a jumbo frame holds.
+/// Padding that exceeds a jumbo frame.
 static PADDING: [u8; 10 * 1024] = [0; _];
 
 impl PeerNetwork {

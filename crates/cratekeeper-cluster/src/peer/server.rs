@@ -100,14 +100,16 @@ fn admit(
     refusals: &Refusals,
     mut call: Request<()>,
 ) -> Result<Request<()>, Status> {
-    // The caller may have an outdated address. It resolves the name again only for a new connection.
-    let close = |_: &Status| trust(&call).cancel();
     let log = |refusal: &Status| refusals.log_call(refusal.message());
+    let admitted = host.joined().and_then(|joined| {
+        let incarnation_of = |node| joined.member(node).map(|member| member.incarnation);
+        Ok((joined, joined.identity.admit(call.metadata(), incarnation_of).inspect_err(log)?))
+    });
+    if let Some(connection) = call.extensions().get::<PeerConnection>() {
+        connection.note_call(admitted.is_ok());
+    }
 
-    let joined = host.joined().inspect_err(close)?;
-    let incarnation_of = |node| joined.member(node).map(|member| member.incarnation);
-    let admitted = joined.identity.admit(call.metadata(), incarnation_of);
-    let caller = admitted.inspect_err(close).inspect_err(log)?;
+    let (joined, caller) = admitted?;
     check_member(joined, caller, call.extensions()).inspect_err(log)?;
 
     call.extensions_mut().insert(caller);
@@ -222,7 +224,7 @@ impl Peer for PeerCalls {
                 self.host.lease.revoke();
             }
             if let Some(time_ms) = time_ms {
-                joined.requests.hear_time(time_ms);
+                joined.requests.hear_time(request.vote.leader_id.node_id, time_ms);
             }
             self.host.lease.on_heartbeat(Duration::ZERO);
         }

@@ -50,7 +50,7 @@ pub(crate) fn missing_event(sequence: u64) -> StorageError {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ReadFailures {
     first_corruption: Arc<OnceLock<String>>,
-    /// The data may be intact, so this can end.
+    /// The data may be intact, so a successful scrub clears this.
     last_io_error: Arc<Mutex<Option<(Instant, String)>>>,
 }
 
@@ -77,7 +77,7 @@ impl ReadFailures {
     }
 }
 
-/// A full disk is another condition.
+/// True for RocksDB's I/O errors, except for a full disk.
 fn is_io_error(error: &(dyn Error + 'static)) -> bool {
     error.downcast_ref::<rocksdb::Error>().is_some_and(|error| {
         error.kind() == rocksdb::ErrorKind::IOError && !error.to_string().contains("No space left")

@@ -114,7 +114,7 @@ async fn check(arguments: CheckArguments, output: Output) -> anyhow::Result<()> 
     let mut report = Report { warnings: warnings(&config, &settings), ..Report::default() };
     certificates(&settings, &mut report)?;
     if arguments.online {
-        bucket(&settings, &mut report).await?;
+        bucket(&settings, &mut report).await;
         upstreams(&settings, &mut report).await;
         advisories(&settings, &mut report).await;
         osv(&settings, &mut report).await;
@@ -223,13 +223,16 @@ fn certificates(settings: &Settings, report: &mut Report) -> anyhow::Result<()> 
 }
 
 /// Only reads the claim, which may be missing. Skips a directory, because opening it would create it.
-async fn bucket(settings: &Settings, report: &mut Report) -> anyhow::Result<()> {
-    if matches!(settings.tarballs, TarballSettings::S3(_)) {
-        let store = open_store(&settings.tarballs).await?;
-        let checked = store.check().await;
-        report.add("tarballs", checked.map_err(|fault| with_causes(&fault)));
+async fn bucket(settings: &Settings, report: &mut Report) {
+    if !matches!(settings.tarballs, TarballSettings::S3(_)) {
+        return;
     }
-    Ok(())
+    let claim =
+        async { anyhow::Ok(open_store(&settings.tarballs).await?.claimed_by().await?) }.await;
+    if matches!(claim, Ok(None)) {
+        report.warnings.push("no cluster uses this bucket yet. If yours already runs, check tarballs.bucket and tarballs.prefix".to_owned());
+    }
+    report.add("tarballs", claim.map(drop).map_err(|error| format!("{error:#}")));
 }
 
 /// Reads the `config.json` of each upstream.

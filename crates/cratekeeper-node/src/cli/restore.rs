@@ -48,7 +48,7 @@ pub(super) struct RestoreArguments {
 
 pub(super) async fn run(arguments: RestoreArguments, output: Output) -> anyhow::Result<()> {
     let (config, settings) = configuration::read(arguments.configuration)?;
-    let observed = crate::observe::install(&settings)?;
+    let observed = crate::observe::install(&config, &settings)?;
     settings.apply_memory_budget();
     if let Some(warning) = relative_store(&config) {
         tracing::warn!("{warning}");

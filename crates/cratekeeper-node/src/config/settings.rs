@@ -24,8 +24,8 @@ pub(crate) struct Settings {
     pub(crate) data_dir: PathBuf,
     pub(crate) name: String,
     pub(crate) role: NodeRole,
-    /// See `shared_hash`.
-    pub(crate) shared_hash: String,
+    /// See `required_hash`.
+    pub(crate) required_hash: String,
     pub(crate) drain: DrainSettings,
     /// `None` means the highest level that all nodes support.
     pub(crate) feature_level_max: Option<u32>,

@@ -44,30 +44,15 @@ fn add_words(name: &str, value: &Value, words: &mut Vec<String>) {
 }
 
 /// Keys that may differ between nodes, because they concern one node or only how it joined the cluster.
-const NODE_SPECIFIC_KEYS: [(&str, &[&str]); 8] = [
-    (
-        "node",
-        &["data_dir", "name", "role", "memory_bytes", "index_cache_bytes", "disk_reserve_bytes"],
-    ),
+const NODE_SPECIFIC_KEYS: [(&str, &[&str]); 6] = [
+    ("node", &["data_dir", "name", "role"]),
     ("http", &["listen", "tls_certificate", "tls_key"]),
     ("peer", &["listen", "advertise", "tls_certificate", "tls_key", "tls_ca"]),
     ("ops", &["listen"]),
-    ("log", &["level"]),
-    // Nodes find out themselves whether they reach the same storage.
-    ("tarballs", &["directory", "endpoint", "access_key_id", "secret_access_key_file"]),
     ("cache", &["directory", "bytes_max"]),
     (
         "cluster",
-        &[
-            "start",
-            "id",
-            "peers",
-            "admin_login",
-            "admin_token",
-            "admin_token_file",
-            "restore_from",
-            "restore_until",
-        ],
+        &["start", "peers", "admin_token", "admin_token_file", "restore_from", "restore_until"],
     ),
 ];
 
@@ -80,8 +65,20 @@ pub(crate) fn shared_hash(config: &ConfigFile) -> anyhow::Result<String> {
             section.retain(|key, _| !keys.contains(&key.as_str()));
         }
     }
-    let hash = Sha256::digest(sections.to_string());
-    Ok(hex::encode(&hash[..6]))
+    Ok(short_hash(&sections))
+}
+
+/// Like `shared_hash`, but only of what the manual requires to be the same. A difference makes the cluster `degraded`.
+pub(super) fn required_hash(config: &ConfigFile) -> anyhow::Result<String> {
+    let ConfigFile { http, registry, packages, images, sign_in, issuer, upstream, policy, .. } =
+        config;
+    let required =
+        (&http.public_url, registry, packages, images, sign_in, issuer, upstream, policy);
+    Ok(short_hash(&serde_json::to_value(required)?))
+}
+
+fn short_hash(settings: &Value) -> String {
+    hex::encode(&Sha256::digest(settings.to_string())[..6])
 }
 
 #[cfg(test)]

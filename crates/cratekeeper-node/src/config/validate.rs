@@ -31,7 +31,7 @@ use values::address;
 
 use super::file::ConfigFile;
 use super::settings::Settings;
-use super::show::shared_hash;
+use super::show::required_hash;
 
 /// Converts the configuration to settings. Reads the files that contain secrets and CA certificates, and accesses nothing else.
 pub(crate) fn validate(config: &ConfigFile) -> anyhow::Result<Settings> {
@@ -65,7 +65,7 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
         start: cluster::start(&config.cluster, &name, role)?,
         name,
         role,
-        shared_hash: shared_hash(config)?,
+        required_hash: required_hash(config)?,
         drain: node::drain(&config.node)?,
         feature_level_max: cluster::feature_level_max(&config.cluster)?,
         snapshot_bytes_per_second: peer::snapshot_rate(&config.peer)?,

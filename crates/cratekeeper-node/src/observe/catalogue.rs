@@ -150,7 +150,7 @@ const NODE: &[Metric] = &[
     gauge(
         "cratekeeper_clock_offset_seconds",
         &[],
-        "How far the clock of this node is ahead of a quorum's, or behind it if negative. 0 up to 10 seconds.",
+        "How far the clock of this node is ahead of a quorum's, or behind it if negative. 0 if the difference is at most 10 seconds.",
     ),
     gauge("cratekeeper_draining", &[], "1 while the node is draining or stopping."),
     gauge(

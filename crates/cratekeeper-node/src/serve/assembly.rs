@@ -101,7 +101,7 @@ pub(crate) fn node_options(
         records: store::records(store),
         restore,
         settings: settings.http.domain.clone(),
-        config_hash: settings.shared_hash.clone(),
+        config_hash: settings.required_hash.clone(),
         raft: settings.raft.clone(),
         disk_reserve_bytes: settings.disk_reserve_bytes,
         token_trust: settings.token_trust,

@@ -75,7 +75,7 @@ fn builds_without_majority(app: &App) -> &'static str {
 fn without_majority(missing: Option<String>, builds: &str) -> HealthReport {
     let missing = missing.map(|missing| format!("{missing}."));
     let known = [
-        "This node cannot reach a quorum of the voters, so nothing can be published or changed through it. Ask another node for the status, because only this one may be cut off.",
+        "This node cannot reach a quorum of the voters, so nothing can be published or changed through it. Ask another node for the status, because the others may still have a quorum.",
         builds,
     ];
     let advice = "If no node has a quorum, start the stopped nodes, or repair the network between them. If most volumes are permanently lost, follow \"Disaster recovery\" in the documentation.";
@@ -103,14 +103,27 @@ fn problems(members: &[MemberStatus], now_ms: u64) -> Vec<String> {
             "There is no leader at the moment, so changes wait. An election takes about 2 seconds.";
         problems.push(election.to_owned());
     }
-    problems.extend(members.iter().filter_map(|it| condition_problem(it).or_else(|| problem(it))));
+    for member in members {
+        let is_explained = member.diagnosis.gives_way || member.disk.problem().is_some();
+        problems.extend(condition_problem(member));
+        problems.extend(problem(member).filter(|_| !is_explained));
+    }
     problems.extend(members.iter().filter_map(clock_problem));
     problems.extend(configuration_problem(members));
     let certificates = members.iter();
     problems.extend(certificates.filter_map(|member| certificate_problem(member, now_ms)));
     let (voters, ready) = voters(members);
     if 2 < voters && ready == voters / 2 + 1 && ready < voters {
-        problems.push("If one more voter fails, nothing can be published.".to_owned());
+        // A node without blob storage still votes, and serves again when it is needed.
+        let still_votes = |it: &MemberStatus| {
+            it.diagnosis.gives_way && it.diagnosis.fault.is_some_and(Fault::is_of_blob_storage)
+        };
+        let result = if members.iter().any(still_votes) {
+            "requests can fail"
+        } else {
+            "nothing can be published"
+        };
+        problems.push(format!("If one more voter fails, {result}."));
     } else if ready <= voters / 2 && members.iter().any(|it| it.disk.rejects_entries()) {
         problems.push("Too few voters can write, so nothing can be published.".to_owned());
     }
@@ -323,7 +336,7 @@ mod tests {
     fn without_a_majority_the_missing_voters_are_named() {
         let missing = "2 of 3 voters do not answer: `node-1`, `node-3`".to_owned();
         insta::assert_snapshot!(without_majority(Some(missing), "Builds without a token continue to work.").findings.join("\n"), @r#"
-        This node cannot reach a quorum of the voters, so nothing can be published or changed through it. Ask another node for the status, because only this one may be cut off.
+        This node cannot reach a quorum of the voters, so nothing can be published or changed through it. Ask another node for the status, because the others may still have a quorum.
         Builds without a token continue to work.
         2 of 3 voters do not answer: `node-1`, `node-3`.
         If no node has a quorum, start the stopped nodes, or repair the network between them. If most volumes are permanently lost, follow "Disaster recovery" in the documentation.
