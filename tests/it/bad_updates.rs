@@ -84,7 +84,7 @@ async fn the_online_check_tests_the_key_and_writes_nothing() {
     let check = |setting: &str| check_online(&cluster.nodes[0]).args(["--set", setting]);
 
     assert_snapshot!(check("tarballs.prefix=unclaimed").ok().await, @r"
-    tarballs: it answers
+    tarballs: reads work; writes were not tested
     the configuration is valid
     ");
     assert!(s3.data().join("used").exists() && !s3.data().join("unclaimed").exists());
@@ -131,6 +131,7 @@ async fn a_restarted_node_is_ready_if_the_bucket_is_down_for_all() {
     refused.expect_status(503);
     let detail = refused.detail();
     assert!(detail.contains("blob storage") && !detail.contains("different"), "{detail}");
+    wait_for_finding(&cluster, 0, &["No node can use the blob storage"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

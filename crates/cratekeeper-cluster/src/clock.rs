@@ -49,7 +49,7 @@ impl QuorumClock {
 }
 
 /// The clocks of the other nodes, as they reported them to this one. In between, each advances with the monotonic clock of this node, which
-/// never jumps.
+/// never jumps. A leader reports the time of a quorum instead of its own.
 #[derive(Debug, Default)]
 pub(crate) struct Clocks(Mutex<BTreeMap<u64, Report>>);
 

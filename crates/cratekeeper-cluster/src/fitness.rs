@@ -11,7 +11,7 @@ use crate::disk_condition::DiskCondition;
 
 /// Longer than the nodes need to notice that a shared fault has begun or ended.
 pub(crate) const GIVE_WAY_AFTER: Duration = Duration::from_secs(30);
-/// How long a starting node without blob storage waits for a ready voter that has it.
+/// How long a starting node with a fault waits for a ready voter without it.
 pub(crate) const START_DOUBT: Duration = Duration::from_secs(10);
 /// An older report counts as missing.
 pub(crate) const REPORT_AGE_MAX: Duration = Duration::from_secs(3);
@@ -48,7 +48,7 @@ pub(crate) struct Survey {
 /// What a node keeps from one decision to the next. The default is that of a node that has been working.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Memory {
-    /// `None` once the node has used its blob storage, or has found that the others cannot either.
+    /// `None` once the node has been without a fault, or has found that the others share it.
     start: Option<Start>,
     /// Since when a quorum of voters has been without this node's fault.
     outranked_since: Option<Instant>,
@@ -82,7 +82,7 @@ pub(crate) struct Decision {
     pub(crate) has_ready_successor: bool,
     /// The first successor is better off than this node.
     pub(crate) has_better_successor: bool,
-    /// A successor is ready, has no worse fault, and has a working or better disk.
+    /// A successor is ready, is not worse off, and has a working or better disk.
     pub(crate) can_hand_over: bool,
     /// Set if a drain must wait: the number of voters that would continue to work.
     pub(crate) too_few_remain: Option<usize>,
@@ -181,12 +181,12 @@ impl Survey {
         (!is_shared).then_some(start)
     }
 
-    /// If several nodes drain at the same time, the worst one stops first, or else the one with the lowest ID. It can count the others,
-    /// because they wait for it. A problem that this node shares does not count, because the restart may be its repair.
+    /// If several nodes drain at the same time, the one with the lowest ID stops first. It can count the others, because they wait for it.
+    /// Conditions must not change that order, because two nodes can see them differently.
+    ///
+    /// A problem that this node shares does not count, because the restart may be its repair.
     fn remaining(&self) -> usize {
-        let stays = |it: &&Report| {
-            it.ready || (it.draining && (it.condition < self.condition || self.node < it.node))
-        };
+        let stays = |it: &&Report| it.ready || (it.draining && self.node < it.node);
         self.no_worse().filter(stays).filter(|it| it.lag_entries <= LAG_ENTRIES_MAX).count()
     }
 }

@@ -240,10 +240,6 @@ fn a_drain_waits_for_voters_that_lag_are_not_ready_or_drain_first() {
     let draining = |it| Report { ready: false, draining: true, ..it };
     assert!(!waits(0, draining), "it counts on the one that waits");
     assert!(waits(1, draining), "it waits for the one that goes");
-
-    let mut sick = Model::running(3).survey(1, &[WORKING, NO_BUCKET, WORKING], &ON_TIME);
-    sick.reports[0] = draining(sick.reports[0]);
-    assert_eq!(decide(sick, Memory::default()).too_few_remain, None, "the worst one goes first");
 }
 
 #[test]

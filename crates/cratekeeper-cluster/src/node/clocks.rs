@@ -22,7 +22,7 @@ impl JoinedNode {
         Some(if differ(own, agreed) { agreed } else { own })
     }
 
-    /// The time for new events. A new leader first waits until a quorum has reported its clocks. That costs nothing, because the same
+    /// The time for new events. A new leader first waits until it knows the clocks of a quorum. That costs nothing, because the same
     /// nodes must then acknowledge the events.
     pub(crate) async fn event_time_ms(
         &self,

@@ -54,6 +54,9 @@ pub(crate) async fn count(node: Arc<Node>) {
             (metrics.current_leader, contends, metrics.vote.leader_id.term)
         };
         let (another, stands) = seen.look(leader, contends, term);
+        if another {
+            tracing::info!(leader, term, "the cluster has a new leader");
+        }
         changes.increment(u64::from(another));
         elections.increment(u64::from(stands));
         tokio::select! {

@@ -64,7 +64,9 @@ fn log_stall(was_stalled: &mut bool, is_stalled: bool) {
 
 fn log_decision(gave_way: &mut bool, gives_way: bool) {
     match (std::mem::replace(gave_way, gives_way), gives_way) {
-        (false, true) => tracing::warn!("this node gives way to nodes that are better off"),
+        (false, true) => tracing::warn!(
+            "this node gives way: it is not ready until its problem ends, or no other nodes can do better"
+        ),
         (true, false) => tracing::info!("this node no longer gives way"),
         _ => {}
     }
@@ -73,14 +75,15 @@ fn log_decision(gave_way: &mut bool, gives_way: bool) {
 impl Node {
     /// A transfer needs a successor with the whole log. If entries are stuck here, the others must elect one without them.
     async fn step_down(self: &Arc<Node>, member: &JoinedNode, commit_wait: Duration) {
-        if self.health.condition().fault >= Some(Fault::Replication) && commit_wait >= PEER_TIMEOUT
-        {
+        let decision = self.decide_as_leader(member);
+        let is_stuck = commit_wait >= PEER_TIMEOUT || decision.successors.is_empty();
+        if is_stuck && self.health.condition().fault >= Some(Fault::Replication) {
             tracing::warn!("this leader pauses its heartbeats, so that the others elect a new one");
             self.host.delays.resign();
-        } else if self.decide_as_leader(member).has_better_successor
+        } else if decision.has_better_successor
             && let Err(error) = self.step_aside(Instant::now() + PEER_TIMEOUT).await
         {
-            tracing::warn!(%error, "cannot transfer the leadership to a healthier node");
+            tracing::warn!(%error, "cannot transfer the leadership to a node that is better off");
         }
     }
 
@@ -142,7 +145,7 @@ impl JoinedNode {
     ) -> Option<Report> {
         let status = self.network.status(node, at, deadline).await.ok()?;
         // A failure does not prove that the fault is shared, so it counts like a missing answer.
-        if own.fault.is_some_and(Fault::is_of_blob_storage) {
+        if own.can_vote() && own.fault.is_some_and(Fault::is_of_blob_storage) {
             self.network.read_record(node, at, deadline).await.ok()??;
         }
         report_in(status.members.iter().find(|it| it.node == node)?)

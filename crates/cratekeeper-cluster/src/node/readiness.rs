@@ -189,7 +189,10 @@ impl Node {
     fn own_check(&self, name: &'static str, problem: Option<String>, otherwise: &str) -> Check {
         match problem {
             None => check(name, true, otherwise, ""),
-            Some(found) => Check { name, passed: !self.health.gives_way(), found },
+            Some(found) => {
+                let stays = format!("{found}. It serves until healthy nodes can take over");
+                check(name, !self.health.gives_way(), &stays, &found)
+            }
         }
     }
 

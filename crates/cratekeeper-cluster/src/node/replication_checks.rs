@@ -15,22 +15,29 @@ use crate::node::{JoinedNode, Node};
 
 const ECHO_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The last entry that a quorum has while later ones wait, and since when it has not changed.
 #[derive(Debug, Default)]
-pub(super) struct CommitWait(Option<(LogIndex, Instant)>);
+pub(super) struct CommitWait {
+    /// The last entry that a quorum has while later ones wait, and since when it has not changed.
+    stuck: Option<(LogIndex, Instant)>,
+    /// When this node was last not the leader. Older reports are from an earlier term.
+    followed_at: Option<Instant>,
+}
 
 impl Node {
     /// Returns how long this leader has come no closer to a commit, although a quorum answers its heartbeats and could accept entries.
     pub(super) fn check_commits(&self, member: &JoinedNode, wait: &mut CommitWait) -> Duration {
+        if !member.leads() {
+            wait.followed_at = Some(Instant::now());
+        }
         let replicated = member.replicated_to_quorum();
         let is_waiting = member.quorum_age().is_some_and(|age| age <= PEER_TIMEOUT)
             && replicated < member.last_log_index()
             && self.health.condition().can_vote()
-            && member.quorum_accepts_entries();
-        let earlier = wait.0.filter(|(index, _)| *index == replicated);
-        wait.0 = is_waiting.then(|| earlier.unwrap_or((replicated, Instant::now())));
+            && member.quorum_accepts_entries(wait.followed_at);
+        let earlier = wait.stuck.filter(|(index, _)| *index == replicated);
+        wait.stuck = is_waiting.then(|| earlier.unwrap_or((replicated, Instant::now())));
 
-        let waited = wait.0.map_or(Duration::ZERO, |(_, since)| since.elapsed());
+        let waited = wait.stuck.map_or(Duration::ZERO, |(_, since)| since.elapsed());
         let why =
             "a quorum answers its heartbeats, but has accepted no log entry for over 20 seconds";
         let fault = (waited > DISK_WAIT_MAX).then(|| (Fault::Replication, why.to_owned()));
@@ -65,13 +72,17 @@ impl JoinedNode {
     }
 
     /// False if the wait has another explanation: voters are away, wait for their disks, or need a snapshot.
-    fn quorum_accepts_entries(&self) -> bool {
+    fn quorum_accepts_entries(&self, since: Option<Instant>) -> bool {
         let metrics = self.metrics();
         let (purged, heartbeats) =
             (LogIndex::from(metrics.purged), metrics.heartbeat.unwrap_or_default());
         let accepts = |node: u64| {
             let answered = heartbeats.get(&node).copied().flatten();
-            let report = self.peers.get(node).map(|peer| peer.report);
+            let report = self
+                .peers
+                .get(node)
+                .filter(|peer| since < Some(peer.heard))
+                .map(|peer| peer.report);
             answered.is_some_and(|at| age(at) <= PEER_TIMEOUT)
                 && report
                     .is_none_or(|it| it.disk <= DiskCondition::Low && purged <= it.applied_index)

@@ -43,7 +43,7 @@ pub(crate) async fn keep_scrubbing(node: Arc<Node>) {
         let (began, reading) = (Instant::now(), node.clone());
         let result = spawn_blocking(move || reading.read_everything(since)).await;
         due = Instant::now() + SCRUB_INTERVAL;
-        // A failing disk gets at least as much rest as work.
+        // This limits the load on a failing disk.
         recheck_pause =
             node.read_error().map_or(RECHECK_PAUSE, |_| RECHECK_PAUSE.max(began.elapsed()));
         match result {

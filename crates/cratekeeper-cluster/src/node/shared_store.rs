@@ -166,7 +166,9 @@ impl Node {
             (StoreUse::Different { .. }, Some(problem)) => tracing::error!("{problem}"),
             (StoreUse::Unclear(_), Some(problem)) => tracing::warn!("{problem}"),
             (StoreUse::Shared, _) if before != StoreUse::NotCompared => {
-                tracing::info!("this node now uses the same tarball store as the leader");
+                tracing::info!(
+                    "this node has confirmed that it uses the same blob storage as the leader"
+                );
             }
             _ => {}
         }

@@ -232,7 +232,10 @@ async fn bucket(settings: &Settings, report: &mut Report) {
     if matches!(claim, Ok(None)) {
         report.warnings.push("no cluster uses this bucket yet. If yours already runs, check tarballs.bucket and tarballs.prefix".to_owned());
     }
-    report.add("tarballs", claim.map(drop).map_err(|error| format!("{error:#}")));
+    match claim {
+        Ok(_) => report.details.push("tarballs: reads work; writes were not tested".to_owned()),
+        Err(error) => report.problems.push(format!("tarballs: {error:#}")),
+    }
 }
 
 /// Reads the `config.json` of each upstream.

@@ -68,7 +68,7 @@ pub(crate) fn shared_hash(config: &ConfigFile) -> anyhow::Result<String> {
     Ok(short_hash(&sections))
 }
 
-/// Like `shared_hash`, but only of what the manual requires to be the same. A difference makes the cluster `degraded`.
+/// Like `shared_hash`, but only of what the manual requires to be the same, except blob storage. A difference makes the cluster `degraded`.
 pub(super) fn required_hash(config: &ConfigFile) -> anyhow::Result<String> {
     let ConfigFile { http, registry, packages, images, sign_in, issuer, upstream, policy, .. } =
         config;

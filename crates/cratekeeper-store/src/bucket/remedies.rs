@@ -45,8 +45,12 @@ fn remedy(status: Option<u16>, code: &str, message: &str) -> Option<&'static str
     Some(match code {
         "ExcessHeaderValues" => CHECKSUMS,
         "InvalidArgument" | "InvalidRequest" | "NotImplemented" if checksum => CHECKSUMS,
-        "InvalidAccessKeyId" | "SignatureDoesNotMatch" => {
-            "the store rejects the signature of the request (check the access key, its secret and the region)"
+        "InvalidAccessKeyId" | "SignatureDoesNotMatch" => SIGNATURE,
+        // Garage has no codes for these.
+        "AccessDenied"
+            if message.contains("Invalid signature") || message.contains("No such key") =>
+        {
+            SIGNATURE
         }
         "AuthorizationHeaderMalformed"
         | "IllegalLocationConstraintException"
@@ -66,6 +70,7 @@ fn remedy(status: Option<u16>, code: &str, message: &str) -> Option<&'static str
     })
 }
 
+const SIGNATURE: &str = "the store rejects the signature of the request (check the access key, its secret and the region)";
 const CHECKSUMS: &str =
     "the store does not accept headers with checksums (set tarballs.checksums = false)";
 const TIMEOUT: &str = "the store did not answer in time (uploads need at least 1 MiB/s)";
@@ -80,6 +85,7 @@ mod tests {
         for (status, code, message, expected) in [
             (forbidden, "AccessDenied", "Access Denied", "s3:ListBucket"),
             (forbidden, "", "", "s3:ListBucket"),
+            (forbidden, "AccessDenied", "Forbidden: Invalid signature", "secret"),
             (forbidden, "SignatureDoesNotMatch", "", "secret"),
             (Some(400), "AuthorizationHeaderMalformed", "", "AWS_REGION"),
             (Some(400), "ExcessHeaderValues", "", "tarballs.checksums"),

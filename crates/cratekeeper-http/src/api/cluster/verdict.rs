@@ -103,6 +103,10 @@ fn problems(members: &[MemberStatus], now_ms: u64) -> Vec<String> {
             "There is no leader at the moment, so changes wait. An election takes about 2 seconds.";
         problems.push(election.to_owned());
     }
+    let lacks_store = |it: &MemberStatus| it.diagnosis.fault.is_some_and(Fault::is_of_blob_storage);
+    if members.iter().all(lacks_store) {
+        problems.push("No node can use the blob storage, so publishes fail. The nodes stay ready, and serve the index and cached files.".to_owned());
+    }
     for member in members {
         let is_explained = member.diagnosis.gives_way || member.disk.problem().is_some();
         problems.extend(condition_problem(member));
@@ -116,7 +120,10 @@ fn problems(members: &[MemberStatus], now_ms: u64) -> Vec<String> {
     if 2 < voters && ready == voters / 2 + 1 && ready < voters {
         // A node without blob storage still votes, and serves again when it is needed.
         let still_votes = |it: &MemberStatus| {
-            it.diagnosis.gives_way && it.diagnosis.fault.is_some_and(Fault::is_of_blob_storage)
+            it.role == MemberRole::Voter
+                && !it.disk.rejects_entries()
+                && it.diagnosis.gives_way
+                && lacks_store(it)
         };
         let result = if members.iter().any(still_votes) {
             "requests can fail"
@@ -149,15 +156,15 @@ fn condition_problem(member: &MemberStatus) -> Option<String> {
     let Diagnosis { fault, reason, gives_way } = &member.diagnosis;
     let fault = fault.map(|fault| {
         let advice = match fault {
-            Fault::BlobWrites | Fault::BlobReads => {
-                "Check the storage, and this node's key, endpoint, CA and proxy."
-            }
+            Fault::BlobWrites => "Check its permissions, and the quota or free space.",
+            Fault::BlobReads => "Check the storage, and this node's key, endpoint, CA and proxy.",
             Fault::Replication => "Check the network between the nodes, especially its MTU.",
             Fault::DiskReads => "Check its volume. If the errors continue, replace the node.",
         };
         format!("{} {fault}: {}. {advice}", member.name, reason.trim_end_matches('.'))
     });
-    let decision = gives_way.then(|| "It has left its clients to the other nodes.".to_owned());
+    let decision =
+        gives_way.then(|| "It gives way, so the other nodes serve its clients.".to_owned());
 
     let sentences: Vec<String> =
         [disk_problem(member), fault, decision].into_iter().flatten().collect();
@@ -326,7 +333,7 @@ mod tests {
         members[3].config_hash = Some("newer".to_owned());
         members[3].release = Some("9.0.0".to_owned());
         insta::assert_snapshot!(findings(&members), @r"
-        degraded: node-2 cannot reach its blob storage: access denied. Check the storage, and this node's key, endpoint, CA and proxy. It has left its clients to the other nodes.
+        degraded: node-2 cannot reach its blob storage: access denied. Check the storage, and this node's key, endpoint, CA and proxy. It gives way, so the other nodes serve its clients.
         The clock of node-1 is 3600 seconds behind. Check its time synchronization.
         The nodes have different configurations: one on node-1, node-2; another on node-3. Unless an update is in progress, compare `cratekeeper config show` on them.
         ");
