@@ -144,16 +144,17 @@ async fn a_node_without_the_share_accepts_no_tarballs() {
     fs::create_dir_all(mount.join("incoming")).expect("the test's directory is writable");
     cluster.admin_at(1).publish(&Package::new("kept", "1.2.0")).await.expect_status(503);
     fs::remove_dir_all(&mount).expect("the mount point can go");
-    a_node_serves_the_index_until_its_share_is_there(&mut cluster, &mount).await;
-    a_node_serves_the_index_while_its_store_hangs(&mut cluster, &mount).await;
+    a_node_gives_way_until_its_share_is_there(&mut cluster, &mount).await;
+    a_node_gives_way_while_its_store_hangs(&mut cluster, &mount).await;
 }
 
 /// The directory of node 1 is a link into a share that is not mounted yet.
-async fn a_node_serves_the_index_until_its_share_is_there(cluster: &mut Cluster, mount: &Path) {
+async fn a_node_gives_way_until_its_share_is_there(cluster: &mut Cluster, mount: &Path) {
     cluster.nodes[1].kill();
     let share = mount.with_extension("share");
     symlink(&share, mount).expect("links");
-    cluster.nodes[1].start_and_wait().await;
+    cluster.nodes[1].start();
+    wait_reason(cluster, 1, &["cannot reach its blob storage", "is the volume mounted?"]).await;
     assert_eq!(versions(cluster, 1, "kept").await, 2);
     cluster.admin_at(1).publish(&Package::new("kept", "1.2.0")).await.expect_status(503);
     let why = cluster.nodes[1].ops_client().get("/readyz/write").await;
@@ -166,13 +167,14 @@ async fn a_node_serves_the_index_until_its_share_is_there(cluster: &mut Cluster,
 }
 
 /// Opening a pipe that no one writes to never returns, like a file on a server that is away.
-async fn a_node_serves_the_index_while_its_store_hangs(cluster: &mut Cluster, mount: &Path) {
+async fn a_node_gives_way_while_its_store_hangs(cluster: &mut Cluster, mount: &Path) {
     cluster.nodes[1].kill();
     fs::remove_file(mount).expect("the link can go");
     fs::create_dir_all(mount.join("incoming")).expect("the test's directory is writable");
     let pipe = Command::new("mkfifo").arg(mount.join("CLUSTER")).status();
     assert!(pipe.expect("mkfifo runs").success());
-    cluster.nodes[1].start_and_wait().await;
+    cluster.nodes[1].start();
+    wait_reason(cluster, 1, &["cannot reach its blob storage", "did not respond in time"]).await;
     assert_eq!(versions(cluster, 1, "kept").await, 3);
 
     mount_store(cluster, mount);

@@ -142,6 +142,7 @@ async fn serve(tls: Option<Arc<PeerCertificates>>) -> Served {
     let (_, condition) = watch::channel(AppliedReport::default());
     let stopping = CancellationToken::new();
     let host = PeerHost {
+        config_hash: String::new(),
         file: Arc::new(Mutex::new(NodeFile::vacant("volume"))),
         name: "served".into(),
         state_format: 1,
