@@ -356,5 +356,9 @@ pub(crate) fn set(settings: &mut Table, key: &str, value: Value) {
     let (section, key) = key.split_once('.').expect("section.key");
     let section = settings.entry(section).or_insert_with(|| Value::Table(Table::new()));
     let section = section.as_table_mut().expect("a section is a table");
-    section.insert(key.to_owned(), value);
+    if key.contains('.') {
+        set(section, key, value);
+    } else {
+        section.insert(key.to_owned(), value);
+    }
 }

@@ -3,9 +3,11 @@
 #![forbid(unsafe_code)]
 
 mod blocking;
+mod ca_certificates;
 mod causes;
 mod clock;
 mod compute;
+mod connection_errors;
 mod dns;
 mod handles;
 mod latest;
@@ -13,18 +15,22 @@ pub mod log_queue;
 pub mod memory;
 mod own_thread;
 mod patience;
+mod proxies;
 mod random;
 pub mod shell;
 mod sized_cache;
 
 pub use blocking::{BlockingPool, BlockingTask, TASK_PANICKED, run_in_place, spawn_blocking};
+pub use ca_certificates::{CaCertificates, CaFileError};
 pub use causes::with_causes;
 pub use clock::now_ms;
 pub use compute::compute;
+pub use connection_errors::{CaSetting, ConnectionError, ConnectionHints, is_tls_error};
 pub use dns::resolve_host;
 pub use handles::Handles;
 pub use latest::{Freshness, Latest, Reading};
 pub use own_thread::on_own_thread;
 pub use patience::{patience, with_patience};
+pub use proxies::{Proxies, no_proxy_warning};
 pub use random::random_bytes;
 pub use sized_cache::SizedCache;

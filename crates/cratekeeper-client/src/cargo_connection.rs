@@ -6,6 +6,7 @@ mod access;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use cratekeeper_base::CaCertificates;
 use cratekeeper_domain::{Format, tidy_pem};
 use cratekeeper_formats::client_settings::{
     CRATES_IO, Client, ClientSettings, Registry, Setting, Value,
@@ -150,15 +151,16 @@ pub(crate) fn read_authorities(
     let configured = files.text(&CA_KEY).map(PathBuf::from);
     let is_known =
         configured.as_ref().map_or(!cfg!(windows), |it| it.is_absolute() && it.is_file());
-    let Some(own) = ca_file.filter(|_| is_known).map(read_pem).transpose()? else {
+    let Some(own_file) = ca_file.filter(|_| is_known) else {
         return Ok(None);
     };
+    let own = CaCertificates::read(own_file)?.pem();
 
     // The probe does not know the file of macOS.
     let of_macos = cfg!(target_os = "macos").then(|| PathBuf::from("/etc/ssl/cert.pem"));
     let file = configured.or_else(|| openssl_probe::probe().cert_file).or(of_macos);
     let present = file.as_deref().map(read_pem).transpose()?.unwrap_or_default();
-    Ok((!present.contains(&own)).then(|| format!("{present}\n{own}\n")))
+    Ok((!present.contains(own.trim_end())).then(|| format!("{present}\n{own}")))
 }
 
 fn read_pem(file: &Path) -> anyhow::Result<String> {

@@ -21,14 +21,16 @@ pub(crate) use cargo_files::{
     CargoFiles, Definition, REGISTRIES, SOURCES, cargo_variable, file_in, is_alike, is_same_url,
 };
 pub(crate) use cargo_login::{TOKENS, env_marker};
-use connection::{authorities, base, built};
+use connection::{base, built};
 pub use connection::{http_client, http_client_trusting, in_time};
 use cratekeeper_api::Me;
+use cratekeeper_base::CaCertificates;
 use cratekeeper_domain::index_path;
+pub use hints::connection_hints;
 use hints::hint;
-pub(crate) use hints::{proxy_of, tls_problem};
+pub(crate) use hints::{not_reached, proxies_for, status_hint};
 use reqwest::header::HeaderMap;
-use reqwest::{Body, Certificate, Client, Method, Request, Response, StatusCode};
+use reqwest::{Body, Client, Method, Request, Response, StatusCode};
 pub(crate) use retry::{Retry, is_temporary};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -80,7 +82,7 @@ pub(crate) fn if_found<T>(answer: anyhow::Result<T>) -> anyhow::Result<Option<T>
 
 pub struct Api {
     client: Client,
-    authorities: Vec<Certificate>,
+    authorities: CaCertificates,
     ca_file: Option<PathBuf>,
     server: Url,
     token: CallerToken,
@@ -93,14 +95,8 @@ impl Api {
         ca_file: Option<PathBuf>,
         token: CallerToken,
     ) -> anyhow::Result<Api> {
-        let authorities = ca_file.as_deref().map_or(Ok(Vec::new()), authorities)?;
-        Ok(Api {
-            client: built(base(&server).tls_certs_merge(authorities.clone()))?,
-            authorities,
-            ca_file,
-            server,
-            token,
-        })
+        let authorities = CaCertificates::default().with_file(ca_file.as_deref())?;
+        Ok(Api { client: built(base(&server, &authorities))?, authorities, ca_file, server, token })
     }
 
     /// Creates a client that ignores the caller's options and logins.
@@ -125,6 +121,11 @@ impl Api {
     /// Returns the file with the CA certificates that the caller has named for this registry, now or at the login.
     pub(crate) fn ca_file(&self) -> Option<&Path> {
         self.ca_file.as_deref()
+    }
+
+    /// Returns the certificates in [`Api::ca_file`].
+    pub(crate) fn ca_certificates(&self) -> &CaCertificates {
+        &self.authorities
     }
 
     /// Returns the caller's account and token. Fails without a valid token.
@@ -292,8 +293,9 @@ impl Api {
         };
         let message = if sentences.is_empty() {
             format!(
-                "{} returned {status}, but not the error message of a registry. Is the address correct?{hint}",
-                self.server
+                "{} returned {status}, but not the error message of a registry{}. Is the address correct?{hint}",
+                self.server,
+                status_hint(status, &self.server)
             )
         } else {
             format!("{}{hint}", sentences.join("\n"))

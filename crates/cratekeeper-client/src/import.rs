@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use cratekeeper_api::IndexConfig;
+use cratekeeper_base::CaCertificates;
 use cratekeeper_domain::Feature;
 use reqwest::Method;
 
@@ -76,12 +77,12 @@ pub(super) async fn run(arguments: ImportArguments, global: &Global) -> anyhow::
 }
 
 /// The authorities in `--ca-file` are trusted for both registries. Those of a stored login are only for ours.
-fn access(arguments: &ImportArguments, global: &Global) -> Access {
-    Access {
+fn access(arguments: &ImportArguments, global: &Global) -> anyhow::Result<Access> {
+    Ok(Access {
         token_file: arguments.from_token_file.clone(),
         hosts: arguments.hosts.clone(),
-        ca_file: global.ca_file_or(None),
-    }
+        ca_certificates: CaCertificates::default().with_file(global.ca_file_or(None).as_deref())?,
+    })
 }
 
 async fn own_config(api: &Api) -> anyhow::Result<IndexConfig> {

@@ -58,7 +58,7 @@ mod worker;
 pub use cli::command;
 #[cfg(test)]
 use cli::{Arguments, Command};
-pub use client::{Api, Call, http_client, http_client_trusting, in_time, status};
+pub use client::{Api, Call, connection_hints, http_client, http_client_trusting, in_time, status};
 pub use global::{Global, Output};
 pub use node::Node;
 pub use ops::{OpsAddress, ask};

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use cratekeeper_base::CaCertificates;
 use cratekeeper_domain::is_loopback;
 use futures::future::BoxFuture;
 use sha2::{Digest, Sha256};
@@ -21,8 +22,8 @@ use crate::verified::{Fingerprint, VerifiedToken};
 pub struct IssuerOptions {
     /// Exactly as its tokens name it.
     pub url: String,
-    /// CA certificates (PEM) to trust in addition to the system's.
-    pub ca_file: Option<PathBuf>,
+    /// Trusted in addition to the system's.
+    pub ca_certificates: CaCertificates,
     /// File with a token for issuers that show their keys only to known clients. Read for every request, so it can change at any time.
     pub token_file: Option<PathBuf>,
     /// File with the keys (JWKS) of an issuer that nodes cannot reach. It can change at any time.
@@ -41,12 +42,12 @@ impl Issuer {
     /// Validates the options. Sends no requests.
     pub fn new(options: &IssuerOptions) -> Result<Issuer, InvalidOption> {
         let url = options.parsed_url()?;
-        let requests = Requests::new(&url, options.ca_file.as_deref())?;
+        let requests = Requests::new(&url, &options.ca_certificates)?;
         let source = match &options.keys_file {
             Some(file) => Source::File(file.clone()),
             None => Source::Issuer {
                 url: options.url.clone(),
-                requests: requests.clone(),
+                requests: requests.for_operator(),
                 token_file: options.token_file.clone(),
             },
         };

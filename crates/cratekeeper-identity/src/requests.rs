@@ -5,8 +5,10 @@ use std::path::Path;
 use std::pin::Pin;
 use std::time::Duration;
 
-use cratekeeper_base::resolve_host;
-use cratekeeper_domain::{decode_text, is_loopback, tidy_pem};
+use cratekeeper_base::{
+    CaCertificates, CaSetting, ConnectionHints, Proxies, resolve_host, with_causes,
+};
+use cratekeeper_domain::{decode_text, is_loopback};
 use oauth2::{AsyncHttpClient, HttpRequest, HttpResponse};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::ACCEPT;
@@ -17,7 +19,8 @@ use url::Url;
 
 use crate::fault::{IdentityFault, InvalidOption, misconfigured};
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Shorter than the limit for reading keys, so that the error can name a proxy that hangs.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum size of a key set, and of all other answers.
 pub(crate) const ANSWER_BYTES_MAX: usize = 256 * 1024;
@@ -38,11 +41,15 @@ impl Resolve for SharedResolver {
 
 /// HTTP client for one issuer. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct Requests(Client);
+pub(crate) struct Requests {
+    client: Client,
+    hints: ConnectionHints,
+    /// Whether errors may name the proxy and settings. Otherwise, only the log does.
+    is_for_operator: bool,
+}
 
 impl Requests {
-    /// `ca_file` contains certificates to trust in addition to the system's.
-    pub(crate) fn new(issuer: &Url, ca_file: Option<&Path>) -> Result<Requests, InvalidOption> {
+    pub(crate) fn new(issuer: &Url, trusted: &CaCertificates) -> Result<Requests, InvalidOption> {
         let mut builder = Client::builder()
             .user_agent(concat!("cratekeeper/", env!("CARGO_PKG_VERSION")))
             .dns_resolver(SharedResolver)
@@ -50,17 +57,25 @@ impl Requests {
             .timeout(TIMEOUT)
             // A redirect could lead a token to another host.
             .redirect(Policy::none())
-            .tls_certs_merge(certificates(ca_file)?);
+            .tls_certs_merge(trusted.der().flat_map(Certificate::from_der));
+        let mut proxies = Proxies::from_env();
         if is_loopback(issuer) {
             // A proxy cannot reach an issuer on this machine.
             builder = builder.no_proxy();
+            proxies = Proxies::none();
         }
         let client = builder.build().map_err(|error| {
             // The only cause that depends on the machine is a system without certificates.
             let problem = format!("cannot create the HTTP client: {}", root_cause(&error));
             InvalidOption::new("ca_file", problem)
         })?;
-        Ok(Requests(client))
+        let hints = ConnectionHints::new(CaSetting::Node, proxies);
+        Ok(Requests { client, hints, is_for_operator: false })
+    }
+
+    /// Returns the same client for a caller that never shows [`IdentityFault::Unavailable`] to the registry's users.
+    pub(crate) fn for_operator(&self) -> Requests {
+        Requests { is_for_operator: true, ..self.clone() }
     }
 
     /// Sends a GET request, and parses the answer as JSON.
@@ -69,7 +84,7 @@ impl Requests {
         url: &str,
         bearer: Option<&str>,
     ) -> Result<T, IdentityFault> {
-        let mut request = self.0.get(url).header(ACCEPT, ACCEPTED);
+        let mut request = self.client.get(url).header(ACCEPT, ACCEPTED);
         if let Some(token) = bearer {
             request = request.bearer_auth(token);
         }
@@ -94,7 +109,8 @@ impl Requests {
     async fn send(&self, request: Request) -> Result<HttpResponse, IdentityFault> {
         let url = request.url().to_string();
         let failed = |error: reqwest::Error| unusable(&url, root_cause(&error));
-        let mut response = self.0.execute(request).await.map_err(failed)?;
+        let mut response =
+            self.client.execute(request).await.map_err(|error| self.not_sent(&url, &error))?;
         if response.status().is_server_error() {
             let cause = format!("it returned {}", response.status());
             return Err(unusable(&url, cause));
@@ -111,6 +127,18 @@ impl Requests {
         *answer.status_mut() = response.status();
         *answer.headers_mut() = response.headers().clone();
         Ok(answer)
+    }
+
+    fn not_sent(&self, url: &str, error: &reqwest::Error) -> IdentityFault {
+        let cause = root_cause(error);
+        match self.hints.explain(url, &with_causes(error)) {
+            Some(reason) if self.is_for_operator => unusable(url, format!("{reason}: {cause}")),
+            Some(reason) => {
+                tracing::warn!(url, reason, "cannot reach the sign-in provider");
+                unusable(url, cause)
+            }
+            None => unusable(url, cause),
+        }
     }
 }
 
@@ -144,23 +172,6 @@ fn root_cause(error: &reqwest::Error) -> String {
         cause = inner;
     }
     cause.to_string()
-}
-
-fn certificates(ca_file: Option<&Path>) -> Result<Vec<Certificate>, InvalidOption> {
-    let Some(file) = ca_file else {
-        return Ok(Vec::new());
-    };
-    let file_name = file.display();
-    let pem = std::fs::read(file).map_err(|error| {
-        let problem = format!("cannot read the CA certificates in {file_name}: {error}");
-        InvalidOption::new("ca_file", problem)
-    })?;
-    let certificates = Certificate::from_pem_bundle(&tidy_pem(&pem)).unwrap_or_default();
-    if certificates.is_empty() {
-        let problem = format!("{file_name} contains no PEM certificate");
-        return Err(InvalidOption::new("ca_file", problem));
-    }
-    Ok(certificates)
 }
 
 /// Reads a token or a client secret. Callers do this for every use, because the file can change at any time.

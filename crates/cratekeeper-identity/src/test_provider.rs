@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::CaCertificates;
 use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey, EncodingKey, Header};
 use parking_lot::Mutex;
@@ -125,7 +126,12 @@ pub(crate) fn changed(mut object: Value, changes: Value) -> Value {
 }
 
 pub(crate) fn issuer_options(url: &str) -> IssuerOptions {
-    IssuerOptions { url: url.to_owned(), ca_file: None, token_file: None, keys_file: None }
+    IssuerOptions {
+        url: url.to_owned(),
+        ca_certificates: CaCertificates::default(),
+        token_file: None,
+        keys_file: None,
+    }
 }
 
 pub(crate) fn sign_in_options(issuer: &str) -> SignInOptions {

@@ -10,7 +10,7 @@ use cratekeeper_upstream::Fault;
 const TEXT_CHARS_MAX: usize = 400;
 
 pub(crate) const CHECK_ANSWERS: &str = "Check the upstream's `index`, and whether a proxy or a firewall answers in its place. If both are right, tell the upstream's operator.";
-const CHECK_NETWORK: &str = "Check whether this node can reach the upstream. Behind a company proxy, set the upstream's `proxy` and `ca_file`. Builds still get what is cached.";
+const CHECK_NETWORK: &str = "Check whether this node can reach the upstream. Behind a company proxy, set HTTPS_PROXY or the upstream's `proxy`, and `node.ca_file`. Builds still get what is cached.";
 const WAIT: &str = "Wait until the rate limit ends. With an account in the upstream's `token_file`, it is often higher.";
 
 /// Describes a failure that has just happened.

@@ -18,7 +18,7 @@ pub(crate) use layers::{
     Sources, environment, ignored_settings, is_setting, load, removed_key, snippet,
 };
 pub(crate) use mirrors::{LastSources, MirrorArguments, MirrorContext, MirrorPlan};
-pub(crate) use one_machine::for_one_machine;
+pub(crate) use one_machine::{for_one_machine, with_ca_from_environment};
 pub(crate) use reference::commented;
 pub(crate) use settings::{
     DrainSettings, LogFormat, LogSettings, RestoreSettings, Settings, StartSettings,

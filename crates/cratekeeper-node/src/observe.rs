@@ -1,6 +1,7 @@
 //! Logs, metrics and traces of a node. Each exists once per process.
 
 mod catalogue;
+mod collector;
 mod logs;
 mod request_lines;
 mod samples;
@@ -27,7 +28,7 @@ pub(crate) struct Telemetry {
 
 /// Sets up logs, metrics and traces. Call it once per process, on the runtime, before the node starts.
 pub(crate) fn install(config: &ConfigFile, settings: &Settings) -> anyhow::Result<Telemetry> {
-    let traces = Traces::start(&settings.name)?;
+    let traces = Traces::start(&settings.name, &settings.ca_certificates)?;
     let level = logs::install(&settings.log, traces.as_ref())?;
     let metrics = install_metrics()?;
     let hash = shared_hash(config)?;

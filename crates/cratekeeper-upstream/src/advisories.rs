@@ -5,7 +5,7 @@ use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cratekeeper_base::spawn_blocking;
+use cratekeeper_base::{CaCertificates, spawn_blocking};
 use cratekeeper_domain::AdvisoryList;
 use cratekeeper_domain::limits::{ADVISORIES_MAX, ADVISORY_FILE_BYTES_MAX};
 use futures::future::BoxFuture;
@@ -40,7 +40,7 @@ impl Place {
     pub(crate) fn new(
         text: &str,
         contact: &str,
-        ca_file: Option<&Path>,
+        trusted: &CaCertificates,
         expected: &str,
     ) -> Result<Place, InvalidOption> {
         let text = text.trim();
@@ -57,7 +57,7 @@ impl Place {
         })?;
         let index = format!("sparse+{}/", url.origin().ascii_serialization());
         let host = Upstream::new(&Options {
-            ca_file: ca_file.map(Path::to_owned),
+            ca_certificates: trusted.clone(),
             ..Options::for_crates(&index, contact)
         })?;
         Ok(Place::Url(url, host))
@@ -69,10 +69,10 @@ impl AdvisorySource {
     pub fn new(
         text: &str,
         contact: &str,
-        ca_file: Option<&Path>,
+        trusted: &CaCertificates,
     ) -> Result<AdvisorySource, InvalidOption> {
         let expected = "an absolute path, or the URL of a .tar.gz archive without a password";
-        Place::new(text, contact, ca_file, expected).map(AdvisorySource)
+        Place::new(text, contact, trusted, expected).map(AdvisorySource)
     }
 
     /// Reads all advisories. Fails if there are none, because then the source is probably wrong.
@@ -173,7 +173,7 @@ mod tests {
         "```toml\n[advisory]\nid = \"A-1\"\npackage = \"foo\"\n[versions]\npatched = []\n```\n";
 
     fn source(text: &str) -> Result<AdvisorySource, InvalidOption> {
-        AdvisorySource::new(text, "platform@example.com", None)
+        AdvisorySource::new(text, "platform@example.com", &CaCertificates::default())
     }
 
     async fn refused(source: &AdvisorySource) -> String {

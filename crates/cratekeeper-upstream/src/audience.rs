@@ -1,5 +1,7 @@
 //! Advice in error messages, for the person who can follow it.
 
+use cratekeeper_base::CaSetting;
+
 /// Who reads the errors of an [`Upstream`](crate::Upstream).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Audience {
@@ -18,6 +20,7 @@ pub(crate) struct Advice {
     pub(crate) add_token: &'static str,
     pub(crate) try_token: &'static str,
     pub(crate) check_token: &'static str,
+    pub(crate) ca_setting: CaSetting,
 }
 
 impl Audience {
@@ -31,6 +34,7 @@ impl Audience {
                 add_token: "Set its `token_file`",
                 try_token: "If it needs a token, set its `token_file`",
                 check_token: "Check its `token_file`",
+                ca_setting: CaSetting::Node,
             },
             Audience::Importer => &Advice {
                 index: "index URL",
@@ -40,6 +44,7 @@ impl Audience {
                 add_token: "Add `--from-token-file`",
                 try_token: "If it needs a token, add `--from-token-file`",
                 check_token: "Check `--from-token-file`",
+                ca_setting: CaSetting::CommandLine,
             },
         }
     }

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use cratekeeper_base::{ConnectionHints, Proxies};
 use cratekeeper_domain::{CRATES_IO, Format, decode_text, is_loopback};
-use hyper_util::client::proxy::matcher::Matcher;
 use parking_lot::Mutex;
 use reqwest::header::{AUTHORIZATION, AsHeaderName, HeaderMap, HeaderValue, LOCATION, RETRY_AFTER};
-use reqwest::{ClientBuilder, Method, Proxy, Response, StatusCode};
+use reqwest::{Certificate, ClientBuilder, Method, Proxy, Response, StatusCode};
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep, timeout};
 use url::Url;
@@ -52,6 +52,7 @@ pub(crate) struct ClientState {
     format: Format,
     pub(crate) index: Url,
     pub(crate) hosts: Hosts,
+    pub(crate) hints: ConnectionHints,
     pub(crate) share: Share,
     pub(crate) fixed_paths: FixedPaths,
     pub(crate) token_file: Option<PathBuf>,
@@ -99,7 +100,6 @@ impl Upstream {
         let index = options.index_url()?;
         let origins = options.origins(&index)?;
         let user_agent = options.user_agent()?;
-        let certificates = options.certificates()?;
         let builder = || {
             reqwest::Client::builder()
                 .connect_timeout(CONNECT_TIMEOUT)
@@ -107,13 +107,14 @@ impl Upstream {
                 // Unpacking has limits here. Some servers also send tarballs with a wrong `Content-Encoding: gzip`.
                 .no_gzip()
                 .user_agent(user_agent.clone())
-                .tls_certs_merge(certificates.clone())
+                .tls_certs_merge(options.ca_certificates.der().flat_map(Certificate::from_der))
         };
         let (configured, proxies) = with_proxy(builder(), options.proxy_url()?, &index)?;
         let public = builder().no_proxy().dns_resolver(PublicResolver);
         let shared = ClientState {
             advice: options.audience.advice(),
             format: options.format,
+            hints: ConnectionHints::new(options.audience.advice().ca_setting, proxies.clone()),
             hosts: Hosts::new(origins, proxies),
             share: Share::new(options, &index)?,
             fixed_paths: FixedPaths::new(options, &index)?,
@@ -190,7 +191,7 @@ impl Upstream {
         self.send(resource, request).await
     }
 
-    /// Sends a request, follows redirects, and waits for a short rate limit. Returns all responses except 429, 5xx and takedowns. After a 200,
+    /// Sends a request, follows redirects, and waits for a short rate limit. Returns all responses except 407, 429, 5xx and takedowns. After a 200,
     /// the caller must call [`Upstream::note_answer`].
     pub(crate) async fn send(&self, resource: Resource, request: Request) -> Result<Answer, Fault> {
         let deadline = Instant::now() + THROTTLE_WAIT_MAX;
@@ -206,7 +207,9 @@ impl Upstream {
                     continue;
                 }
                 StatusMeaning::Down => {
-                    let cause = format!("the upstream returned {status}");
+                    let described =
+                        self.shared.hints.describe_status(answer.response.url().as_str(), status);
+                    let cause = format!("the upstream returned {described}");
                     return Err(self.note_failure_of(&request.url, cause));
                 }
                 // Other statuses are the whole answer.
@@ -236,10 +239,11 @@ impl Upstream {
         let (limit, contact) = (head_timeout(format, resource), self.health().last_contact);
         let following = timeout(limit, Box::pin(self.follow(request)));
         let Ok(followed) = slot.wait_for(following).await else {
-            let cause = format!("no response within {limit:?}");
+            let cause =
+                self.shared.hints.wrap(url.as_str(), format!("no response within {limit:?}"));
             // If others were answered in the meantime, only this path is slow.
             if self.health().last_contact != contact {
-                return Err(unavailable(cause.into()));
+                return Err(unavailable(cause));
             }
             return Err(self.note_failure_of(url, cause));
         };
@@ -282,7 +286,10 @@ impl Upstream {
         } else {
             self.shared.advice.try_token
         };
-        advice.to_owned()
+        match self.shared.hints.explain_status(url.as_str(), status.as_u16()) {
+            Some(explanation) => format!("{advice}. Also, {explanation}"),
+            None => advice.to_owned(),
+        }
     }
 
     /// Waits until another request may start. Does not wait during an outage, or for a rate limit that lasts beyond `deadline`.
@@ -393,9 +400,9 @@ impl Upstream {
         if url.origin() != first.origin()
             && let Ok(origin) = Url::parse(&url.origin().ascii_serialization())
         {
-            return unavailable(error.with_url(origin).into());
+            return unavailable(self.shared.hints.wrap(url.as_str(), error.with_url(origin)));
         }
-        self.note_failure_of(url, error.without_url())
+        self.note_failure_of(url, self.shared.hints.wrap(url.as_str(), error.without_url()))
     }
 
     /// Records a working upstream. An index file counts when it is complete, so that a stalling upstream causes an outage, too.
@@ -510,16 +517,16 @@ fn with_proxy(
     builder: ClientBuilder,
     proxy: Option<Url>,
     index: &Url,
-) -> Result<(ClientBuilder, Matcher), InvalidOption> {
+) -> Result<(ClientBuilder, Proxies), InvalidOption> {
     let Some(url) = proxy else {
         // A proxy cannot reach an index on this machine.
         return Ok(if is_loopback(index) {
-            (builder.no_proxy(), Matcher::builder().build_lossy())
+            (builder.no_proxy(), Proxies::none())
         } else {
-            (builder, Matcher::from_system())
+            (builder, Proxies::from_env())
         });
     };
-    let rules = Matcher::builder().all(url.as_str()).build_lossy();
+    let rules = Proxies::configured(url.as_str(), "the upstream's `proxy`");
     let proxy = Proxy::all(url).map_err(|error| {
         let problem = format!("invalid upstream proxy: {}", error.without_url());
         InvalidOption::new("proxy", problem)
@@ -724,8 +731,9 @@ mod tests {
         let client = Upstream::new(&options).unwrap();
 
         let fault = client.index("foo", None).await.unwrap_err();
-        let cause = fault.source().unwrap().to_string();
-        assert!(cause.ends_with("(https://cdn.example.net/)"), "{cause}");
+        let cause = cratekeeper_base::with_causes(&fault);
+        assert!(cause.contains("correct the upstream's `proxy`"), "{cause}");
+        assert!(cause.contains("(https://cdn.example.net/)"), "{cause}");
         assert_eq!(client.health().failures, 0);
     }
 

@@ -1,6 +1,6 @@
 //! Decides which hosts may receive a request, how the node connects to them, and which of them get the token.
 
-use hyper_util::client::proxy::matcher::Matcher;
+use cratekeeper_base::Proxies;
 use url::{Origin, Url};
 
 use crate::addresses;
@@ -8,7 +8,7 @@ use crate::addresses;
 /// The hosts that the operator has configured, compared by scheme, name and port.
 pub(crate) struct Hosts {
     configured: Vec<Origin>,
-    proxies: Matcher,
+    proxies: Proxies,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub(crate) enum Route {
 
 impl Hosts {
     /// `configured` contains the index and the operator's `hosts`. `proxies` selects the URLs that a proxy receives.
-    pub(crate) fn new(configured: Vec<Origin>, proxies: Matcher) -> Hosts {
+    pub(crate) fn new(configured: Vec<Origin>, proxies: Proxies) -> Hosts {
         Hosts { configured, proxies }
     }
 
@@ -38,22 +38,19 @@ impl Hosts {
         if addresses::names_private_address(url) {
             return None;
         }
-        if self.uses_proxy(url) {
+        if self.proxies.intercepts(url.as_str()) {
             // The proxy resolves the name, so this node cannot check its addresses. Registries change the hosts of their CDNs without notice.
             let is_allowed = !addresses::is_internal_name(url);
             return is_allowed.then_some(Route::Configured);
         }
         Some(Route::Public)
     }
-
-    fn uses_proxy(&self, url: &Url) -> bool {
-        let uri = url.as_str().parse::<http::Uri>();
-        uri.is_ok_and(|uri| self.proxies.intercept(&uri).is_some())
-    }
 }
 
 #[cfg(test)]
 mod tests {
+    use hyper_util::client::proxy::matcher::Matcher;
+
     use super::*;
 
     fn url(text: &str) -> Url {
@@ -64,7 +61,7 @@ mod tests {
         let configured = ["https://crates.example.test/", "http://10.0.0.5:8081/"]
             .map(|text| url(text).origin());
         let proxies = Matcher::builder().all(proxy).no("direct.test").build_lossy();
-        Hosts::new(configured.to_vec(), proxies)
+        Hosts::new(configured.to_vec(), proxies.into())
     }
 
     #[test]

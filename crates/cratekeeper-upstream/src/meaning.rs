@@ -73,6 +73,8 @@ impl StatusMeaning {
             // The specification of sparse indexes lists these three, and the other protocols some of them.
             404 | 410 | 451 => StatusMeaning::Absent,
             429 => StatusMeaning::Throttled,
+            // A proxy demands a password, so no request reaches the upstream.
+            407 => StatusMeaning::Down,
             // After 501, to repeat a call that the upstream does not have would be useless.
             500 | 502..=599 => StatusMeaning::Down,
             _ => StatusMeaning::Other,

@@ -38,8 +38,10 @@ impl Upstream {
     pub fn ask<'a>(&'a self, request: &'a OldRequest) -> BoxFuture<'a, Result<OldResponse, Fault>> {
         Box::pin(async move {
             let answered = timeout(HEAD_TIMEOUT, Box::pin(self.ask_in_time(request))).await;
-            answered
-                .map_err(|_| unavailable(format!("no response within {HEAD_TIMEOUT:?}").into()))?
+            answered.map_err(|_| {
+                let cause = format!("no response within {HEAD_TIMEOUT:?}");
+                unavailable(self.shared.hints.wrap(request.url.as_str(), cause))
+            })?
         })
     }
 
@@ -63,7 +65,10 @@ impl Upstream {
             let response = match request.headers(first.headers.clone()).send().await {
                 Ok(response) => response,
                 Err(error) if is_not_public(&error) => return Err(self.forbidden(&url, &first.url)),
-                Err(error) => return Err(unavailable(error.without_url().into())),
+                Err(error) => {
+                    let cause = self.shared.hints.wrap(url.as_str(), error.without_url());
+                    return Err(unavailable(cause));
+                }
             };
             let Some(target) = redirect_target(&url, &response)? else {
                 return Ok(OldResponse {

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use cratekeeper_domain::{Format, tidy_pem};
-use reqwest::Certificate;
+use cratekeeper_base::CaCertificates;
+use cratekeeper_domain::Format;
 use reqwest::header::HeaderValue;
 use url::{Origin, Url};
 
@@ -26,8 +26,8 @@ pub struct Options {
     pub contact: String,
     /// Proxy for all requests. `None` uses the environment: `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY`.
     pub proxy: Option<String>,
-    /// CA certificates (PEM) to trust in addition to the system's, for proxies that open TLS.
-    pub ca_file: Option<PathBuf>,
+    /// Trusted in addition to the system's.
+    pub ca_certificates: CaCertificates,
     /// Maximum size of a tarball.
     pub tarball_bytes_max: u64,
     /// Maximum size of all tarballs that the mirror stores. This crate does not use it.
@@ -74,7 +74,7 @@ impl Options {
             hosts: Vec::new(),
             contact: contact.to_owned(),
             proxy: None,
-            ca_file: None,
+            ca_certificates: CaCertificates::default(),
             tarball_bytes_max: 0,
             stored_bytes_max: 0,
             unused_days: 0,
@@ -161,23 +161,6 @@ impl Options {
         let problem =
             "invalid upstream proxy: expected a URL like \"http://proxy.example.com:3128\"";
         url.map(Some).ok_or_else(|| InvalidOption::new("proxy", problem))
-    }
-
-    pub(crate) fn certificates(&self) -> Result<Vec<Certificate>, InvalidOption> {
-        let Some(file) = &self.ca_file else {
-            return Ok(Vec::new());
-        };
-        let file_name = file.display();
-        let pem = std::fs::read(file).map_err(|error| {
-            let problem = format!("cannot read the CA certificates in {file_name}: {error}");
-            InvalidOption::new("ca_file", problem)
-        })?;
-        let certificates = Certificate::from_pem_bundle(&tidy_pem(&pem)).unwrap_or_default();
-        if certificates.is_empty() {
-            let problem = format!("{file_name} contains no PEM certificate");
-            return Err(InvalidOption::new("ca_file", problem));
-        }
-        Ok(certificates)
     }
 }
 
@@ -293,17 +276,5 @@ mod tests {
         assert_eq!(proxy("proxy.example.com:3128"), expected);
         assert_eq!(proxy("http://proxy.example.com:3128"), expected);
         assert_snapshot!(proxy("socks5://me:secret@proxy.example.com").unwrap_err(), @r#"invalid upstream proxy: expected a URL like "http://proxy.example.com:3128""#);
-    }
-
-    #[test]
-    fn a_ca_file_must_contain_certificates() {
-        let scratch = tempfile::tempdir().unwrap();
-        let file = scratch.path().join("ca.pem");
-        let mut options = options("crates.io");
-        options.ca_file = Some(file.clone());
-        let refused = || options.certificates().err().map(|error| error.to_string());
-        assert!(refused().is_some_and(|text| text.starts_with("cannot read the CA certificates")));
-        std::fs::write(&file, "no certificate").unwrap();
-        assert!(refused().is_some_and(|text| text.ends_with("contains no PEM certificate")));
     }
 }

@@ -8,7 +8,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
-use cratekeeper_base::spawn_blocking;
+use cratekeeper_base::{CaCertificates, spawn_blocking};
 use cratekeeper_domain::{AdvisoryTimes, Ecosystem, PublicAdvisories, UpdatedAdvisories};
 use futures::future::BoxFuture;
 
@@ -28,7 +28,7 @@ pub struct OsvSource {
     origin: Origin,
     text: String,
     contact: String,
-    ca_file: Option<PathBuf>,
+    trusted: CaCertificates,
 }
 
 #[derive(Clone)]
@@ -58,10 +58,10 @@ impl OsvSource {
         text: &str,
         ecosystem: Ecosystem,
         contact: &str,
-        ca_file: Option<&Path>,
+        trusted: &CaCertificates,
     ) -> Result<OsvSource, InvalidOption> {
         let expected = "the absolute path of a directory, or a URL without a password";
-        let origin = match Place::new(text, contact, ca_file, expected)? {
+        let origin = match Place::new(text, contact, trusted, expected)? {
             Place::Path(path) => Origin::Archive(path.join(ecosystem.title()).join(ARCHIVE)),
             Place::Url(url, client) => Origin::Host(Host::new(url, ecosystem, client)),
         };
@@ -70,7 +70,7 @@ impl OsvSource {
             origin,
             text: text.to_owned(),
             contact: contact.to_owned(),
-            ca_file: ca_file.map(Path::to_owned),
+            trusted: trusted.clone(),
         })
     }
 
@@ -79,7 +79,7 @@ impl OsvSource {
         if ecosystem == self.ecosystem {
             return Ok(self.clone());
         }
-        OsvSource::new(&self.text, ecosystem, &self.contact, self.ca_file.as_deref())
+        OsvSource::new(&self.text, ecosystem, &self.contact, &self.trusted)
     }
 
     pub fn ecosystem(&self) -> Ecosystem {

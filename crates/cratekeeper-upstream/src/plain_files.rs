@@ -132,7 +132,7 @@ impl Upstream {
         let index = self.shared.index.clone();
         let answer = self.get(Resource::Metadata, index, HeaderMap::new()).await?;
         match answer.response.status().as_u16() {
-            401 | 407 => Err(answer.refused()),
+            401 => Err(answer.refused()),
             _ => Ok(None),
         }
     }

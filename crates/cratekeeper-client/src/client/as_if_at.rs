@@ -14,8 +14,7 @@ pub(crate) struct AsIfAt<'a> {
 impl AsIfAt<'_> {
     pub(crate) fn new(api: &Api) -> anyhow::Result<AsIfAt<'_>> {
         // HTTP/2 would send the host of the registry instead of the header.
-        let builder = base(&api.server).http1_only();
-        let client = built(builder.tls_certs_merge(api.authorities.clone()))?;
+        let client = built(base(&api.server, &api.authorities).http1_only())?;
         Ok(AsIfAt { api, client })
     }
 

@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::{Api, Retry, base, built, in_time, parse, rows, whole_body};
+use super::{Api, Retry, base, built, in_time, not_reached, parse, rows, whole_body};
 
 /// Time limit for an upload. The registry accepts one for 15 minutes.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(15 * 60 + 130);
@@ -149,11 +149,10 @@ impl<'a> Call<'a> {
                 .join(location)
                 .context("the registry sent a redirect to an invalid URL")?;
             // A tarball store can have a certificate of the same private authority, or a public one.
-            let client = built(base(&target).tls_certs_merge(api.authorities.clone()))?;
+            let client = built(base(&target, &api.authorities))?;
             answer = in_time(client.get(target.clone()).timeout(NO_TIMEOUT).send())
                 .await?
-                .map_err(reqwest::Error::without_url)
-                .with_context(|| format!("cannot reach {}", target.authority()))?;
+                .map_err(|error| not_reached(error, &target))?;
         }
         api.accepted(answer).await
     }

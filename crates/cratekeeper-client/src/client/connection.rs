@@ -1,10 +1,10 @@
 //! Creates HTTP clients, with their time limits, proxies and certificates.
 
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
-use cratekeeper_domain::{is_loopback, tidy_pem};
+use cratekeeper_base::CaCertificates;
+use cratekeeper_domain::is_loopback;
 use cratekeeper_upstream::ConfiguredResolver;
 use reqwest::Certificate;
 use tokio::time::timeout;
@@ -14,28 +14,17 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longer than the registry needs for any answer, so that its own explanation arrives. Adding a node takes longest, up to 120 s.
 const CALL_TIMEOUT: Duration = Duration::from_secs(130);
 
-/// Reads the CA certificates in a PEM file.
-pub(super) fn authorities(file: &Path) -> anyhow::Result<Vec<Certificate>> {
-    let pem = std::fs::read(file)
-        .with_context(|| format!("cannot read the CA certificates in {}", file.display()))?;
-    let authorities = Certificate::from_pem_bundle(&tidy_pem(&pem))
-        .ok()
-        .filter(|authorities| !authorities.is_empty());
-    authorities.with_context(|| format!("{} contains no PEM certificate", file.display()))
-}
-
 /// Creates a client that ignores proxies from the environment for addresses of this machine.
 pub fn http_client(server: &Url) -> anyhow::Result<reqwest::Client> {
-    built(base(server))
+    built(base(server, &CaCertificates::default()))
 }
 
-/// Like [`http_client`]. Also trusts the CA certificates in this file.
+/// Like [`http_client`]. Also trusts these CA certificates.
 pub fn http_client_trusting(
     server: &Url,
-    ca_file: Option<&Path>,
+    trusted: &CaCertificates,
 ) -> anyhow::Result<reqwest::Client> {
-    let authorities = ca_file.map(authorities).transpose()?.unwrap_or_default();
-    built(base(server).dns_resolver(ConfiguredResolver).tls_certs_merge(authorities))
+    built(base(server, trusted).dns_resolver(ConfiguredResolver))
 }
 
 /// Waits for the next part of an answer.
@@ -48,7 +37,7 @@ pub(super) fn built(builder: reqwest::ClientBuilder) -> anyhow::Result<reqwest::
     builder.build().context("cannot create the HTTP client")
 }
 
-pub(super) fn base(server: &Url) -> reqwest::ClientBuilder {
+pub(super) fn base(server: &Url, trusted: &CaCertificates) -> reqwest::ClientBuilder {
     let mut builder = reqwest::Client::builder()
         .connect_timeout(CONNECT_TIMEOUT)
         .timeout(CALL_TIMEOUT)
@@ -63,5 +52,5 @@ pub(super) fn base(server: &Url) -> reqwest::ClientBuilder {
         // Plain text needs no certificates, and a container image may have none.
         builder = builder.tls_certs_only([]);
     }
-    builder
+    builder.tls_certs_merge(trusted.der().flat_map(Certificate::from_der))
 }

@@ -8,7 +8,7 @@ use cratekeeper_domain::EXCHANGED_PREFIX;
 use serde::Deserialize;
 use url::Url;
 
-use crate::client::{Api, CallerToken, http_client_trusting, parse, status};
+use crate::client::{Api, CallerToken, http_client_trusting, not_reached, parse, status};
 
 pub(super) const ADVICE: &str = "On GitHub, give the job the permission `id-token: write`. Elsewhere, pass its OIDC token in CRATEKEEPER_TOKEN or CRATEKEEPER_TOKEN_FILE";
 
@@ -64,10 +64,9 @@ async fn request(service: &str, password: &str, api: &Api) -> anyhow::Result<Str
     url.query_pairs_mut().append_pair("audience", api.url());
 
     // GitHub Enterprise Server often has the same private CA as the registry.
-    let client = http_client_trusting(&url, api.ca_file())?;
-    let asking = async {
-        let answer = client.get(url).bearer_auth(password).send().await?;
-        answer.error_for_status()?.json::<GitHubAnswer>().await
-    };
-    Ok(asking.await.map_err(reqwest::Error::without_url)?.value)
+    let client = http_client_trusting(&url, api.ca_certificates())?;
+    let sent = client.get(url.clone()).bearer_auth(password).send().await;
+    let answer = sent.map_err(|error| not_reached(error, &url))?;
+    let reading = async { answer.error_for_status()?.json::<GitHubAnswer>().await };
+    Ok(reading.await.map_err(reqwest::Error::without_url)?.value)
 }

@@ -43,7 +43,7 @@ pub(super) async fn run(arguments: &ImportArguments, global: &Global) -> anyhow:
         "an index of crates has only one repository. Remove `--repository`"
     );
     let context = "cannot import from the old registry";
-    let old = OldRegistry::open(arguments.source.trim(), &access(arguments, global))
+    let old = OldRegistry::open(arguments.source.trim(), &access(arguments, global)?)
         .await
         .context(context)?;
     let locked = locked_packages(&arguments.lock_files)?;

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{is_tls_error, with_causes};
 use cratekeeper_upstream::{Fault, Postponement};
 use reqwest::StatusCode;
 use tokio::time::sleep;
-use url::Url;
 
-use crate::client::{Retry, proxy_of, status, tls_problem};
+use crate::client::{Retry, status};
 
 /// How often a request is sent to a registry that does not answer.
 const ATTEMPTS_MAX: u32 = 6;
@@ -50,18 +49,6 @@ pub(super) async fn refusal<T>(
     }
 }
 
-/// Like [`unreadable`]. Also names the proxy that leads to the index.
-pub(super) fn unreachable(fault: Fault, index: &str) -> anyhow::Error {
-    let is_away = matches!(fault, Fault::Unavailable { .. });
-    let url = Url::parse(index.trim_start_matches("sparse+")).ok();
-    let proxy = url.as_ref().and_then(proxy_of);
-    let error = unreadable(fault);
-    match proxy.filter(|_| is_away) {
-        Some(proxy) => error.context(format!("requests to it go through the proxy {proxy}")),
-        None => error,
-    }
-}
-
 /// Returns the whole reason for a fault.
 pub(super) fn unreadable(fault: Fault) -> anyhow::Error {
     let text = in_words(&fault);
@@ -69,8 +56,8 @@ pub(super) fn unreadable(fault: Fault) -> anyhow::Error {
         return anyhow::anyhow!("{text}");
     };
     let causes = with_causes(&*cause);
-    if let Some(problem) = tls_problem(&causes) {
-        return anyhow::anyhow!("{text}, because {problem}: {causes}");
+    if is_tls_error(&causes) {
+        return anyhow::anyhow!("{text}, because {causes}");
     }
     let minutes = retry_after.as_secs().div_ceil(60);
     let when = if minutes > 1 { format!("in {minutes} minutes") } else { "later".to_owned() };

@@ -57,7 +57,7 @@ pub(super) async fn run(
     };
     must_support(&api, Feature::PACKAGE_IMPORTS, "imports of packages").await?;
     let accounts = Accounts::read(arguments, &api).await?;
-    let source = open(address, &access(arguments, global), &api).await?;
+    let source = open(address, &access(arguments, global)?, &api).await?;
 
     let (merged, old_addresses) = list(&source, &selection, &api).await?;
     let mut here = Here::default();
@@ -113,7 +113,7 @@ impl Mode {
 async fn open(address: Address, access: &Access, api: &Api) -> anyhow::Result<Source> {
     let source = Source::open(address, access)?;
     let config = own_config(api).await?;
-    let is_switched = switched::leads_to(&source.address.url, &config, access.ca_file.as_deref());
+    let is_switched = switched::leads_to(&source.address.url, &config, &access.ca_certificates);
     ensure!(!is_switched.await?, leads_here(&config));
     Ok(source)
 }

@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use url::Url;
 
-use crate::client::proxy_of;
+use crate::client::proxies_for;
 
 const REQUEST_BYTES_MAX: usize = 16 * 1024;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -27,7 +27,7 @@ pub(super) struct Fence {
 impl Fence {
     /// Returns `None` if a fence could cut the client off from the registry.
     pub(super) async fn around(registry: &Registry, client: Client) -> Option<Fence> {
-        let needs_proxy = proxy_of(&Url::parse(registry.url()).ok()?).is_some();
+        let needs_proxy = proxies_for(&Url::parse(registry.url()).ok()?).intercepts(registry.url());
         // Clients disagree about how to exempt an IPv6 address.
         let is_ipv6 = registry.host().starts_with('[');
         // The name of an image contains its registry, and its engine can be on another host.

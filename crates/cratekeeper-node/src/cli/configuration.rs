@@ -18,6 +18,7 @@ use crate::config::{
     ConfigFile, InvalidConfiguration, LastSources, MirrorArguments, MirrorContext, Settings,
     Sources, StartSettings, TarballSettings, commented, environment, for_one_machine,
     ignored_settings, json, load, path_warning, relative_store, toml_text, validate,
+    with_ca_from_environment,
 };
 use crate::serve::open_store;
 
@@ -28,7 +29,8 @@ pub(super) enum ConfigCommand {
     /// Print a new configuration file: every key with its default and description, commented out.
     #[command(mut_arg("mirror", |mirror| mirror.requires("public_url")))]
     Init {
-        /// Print the configuration of a registry on one machine instead, ready to use. Clients reach it at this URL.
+        /// Print the configuration of a registry on one machine instead, ready to use. Clients reach it at this URL. For a private
+        /// CA, set CRATEKEEPER_NODE__CA_FILE.
         #[arg(long, value_name = "URL")]
         public_url: Option<String>,
         #[command(flatten)]
@@ -68,7 +70,7 @@ pub(super) async fn run(command: ConfigCommand, output: Output) -> anyhow::Resul
 
 async fn init(public_url: &str, mirrors: &MirrorArguments) -> anyhow::Result<()> {
     let context = MirrorContext {
-        explicit: &ConfigFile::default(),
+        explicit: &with_ca_from_environment()?,
         public_url,
         other_urls: Vec::new(),
         last: &LastSources::default(),
@@ -83,7 +85,7 @@ async fn init(public_url: &str, mirrors: &MirrorArguments) -> anyhow::Result<()>
         },
     };
     let plan = mirrors.plan(&context).await;
-    let text = for_one_machine(public_url, &plan.keys)?;
+    let text = for_one_machine(public_url, &plan.keys, context.explicit)?;
 
     plan.lines.iter().for_each(print::note);
     print::line(text.trim_end());

@@ -65,6 +65,9 @@ pub(super) struct Node {
     pub(super) memory_bytes: Option<usize>,
     /// Maximum memory for the cache of index files, in bytes. What exceeds the default is added to the caches' share of `memory_bytes`.
     pub(super) index_cache_bytes: usize,
+    /// PEM file with CA certificates that all outgoing connections trust in addition to those of the system: buckets, upstreams, advisories,
+    /// sign-in, issuers, webhooks, the old registry, traces and proxies. They never authenticate peers. The node reads the file when it starts.
+    pub(super) ca_file: Option<String>,
 }
 
 impl Default for Node {
@@ -80,6 +83,7 @@ impl Default for Node {
             folded_crates_max: 1000,
             memory_bytes: None,
             index_cache_bytes: INDEX_CACHE_BYTES,
+            ca_file: None,
         }
     }
 }
@@ -585,7 +589,7 @@ pub(super) struct Upstream {
     pub(super) contact: Option<String>,
     /// URL of the proxy for all requests to the upstream. Default: `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` in the environment.
     pub(super) proxy: Option<Secret>,
-    /// PEM file with CA certificates to trust in addition to those of the system.
+    /// PEM file with CA certificates to trust in addition to those of the system and `node.ca_file`.
     pub(super) ca_file: Option<String>,
     /// Maximum size of a tarball, in bytes. Default: 512 MiB for crates and npm, `images.blob_bytes_max` for images, otherwise 4 GiB.
     pub(super) tarball_bytes_max: Option<u64>,
@@ -684,7 +688,7 @@ pub(super) struct SignIn {
     /// The tokens of a person are suspended this many days after the last sign-in, until the next one. 0 turns this off, for example
     /// during a long outage of the provider.
     pub(super) confirm_days: u64,
-    /// PEM file with CA certificates to trust in addition to those of the system.
+    /// PEM file with CA certificates to trust in addition to those of the system and `node.ca_file`.
     pub(super) ca_file: Option<String>,
 }
 
@@ -718,7 +722,7 @@ pub(super) struct Issuer {
     /// URL of the issuer, exactly as its tokens name it: `https://gitlab.example.com`, or
     /// `https://token.actions.githubusercontent.com` for GitHub. Every issuer needs this key.
     pub(super) url: Option<String>,
-    /// PEM file with CA certificates to trust in addition to those of the system.
+    /// PEM file with CA certificates to trust in addition to those of the system and `node.ca_file`.
     pub(super) ca_file: Option<String>,
     /// File that contains a token for reading the keys of the issuer. Kubernetes often needs one.
     pub(super) token_file: Option<String>,
@@ -751,7 +755,7 @@ pub(super) struct Webhook {
     /// Accounts and teams whose packages the receiver follows, such as `team:platform`. Has no effect on `version.refused`. Default: all.
     #[serde(deserialize_with = "list")]
     pub(super) owners: Vec<String>,
-    /// PEM file with CA certificates to trust in addition to those of the system.
+    /// PEM file with CA certificates to trust in addition to those of the system and `node.ca_file`.
     pub(super) ca_file: Option<String>,
 }
 

@@ -255,7 +255,9 @@ fn refuse_unknown_keys(merged: &Value) -> anyhow::Result<()> {
         if known.contains(&documented) {
             continue;
         }
+        let is_bucket_ca = key.starts_with("tarballs.ca_") || key.starts_with("backup.ca_");
         let nearest = repeated_section(&key)
+            .or_else(|| is_bucket_ca.then(|| "node.ca_file".to_owned()))
             .or_else(|| nearest(&documented, &known).map(str::to_owned))
             .map(|nearest| format!(" Did you mean {nearest:?}?"))
             .unwrap_or_default();

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_backup::{BackupSettings, PlaceSettings, Until};
+use cratekeeper_base::CaCertificates;
 use cratekeeper_base::memory::Budget;
 use cratekeeper_cluster::{NodeRole, PeerTls, RaftOptions};
 use cratekeeper_domain::{Login, TokenText, UpstreamName};
@@ -35,6 +36,8 @@ pub(crate) struct Settings {
     /// `None` means what the system allows.
     pub(crate) memory_bytes: Option<usize>,
     pub(crate) index_cache_bytes: usize,
+    /// From `node.ca_file`. Only for outgoing connections, and never for peers.
+    pub(crate) ca_certificates: CaCertificates,
     pub(crate) listen: ListenSettings,
     pub(crate) http: HttpSettings,
     pub(crate) peer_listen: SocketAddr,

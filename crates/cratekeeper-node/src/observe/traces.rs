@@ -1,15 +1,14 @@
 //! OpenTelemetry traces, configured by the standard `OTEL_*` variables and off without an endpoint. If the collector is
 //! unreachable, spans are lost, but requests are not affected. A separate thread sends the spans from a queue of limited size.
 
-use std::env;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
+use cratekeeper_base::CaCertificates;
 use opentelemetry::global::set_text_map_propagator;
 use opentelemetry::trace::TracerProvider;
 use opentelemetry::{KeyValue, Value};
-use opentelemetry_otlp::{Protocol, SpanExporter as Otlp, WithExportConfig};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
@@ -20,6 +19,8 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::registry::LookupSpan;
 
+use super::collector::{Collector, setting, variable};
+
 /// Maximum time to send the remaining spans when the node stops.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -28,12 +29,12 @@ pub(crate) struct Traces(SdkTracerProvider);
 
 impl Traces {
     /// Returns `None` unless the environment sets an endpoint. Must be called on the runtime.
-    pub(crate) fn start(node: &str) -> anyhow::Result<Option<Traces>> {
+    pub(crate) fn start(node: &str, trusted: &CaCertificates) -> anyhow::Result<Option<Traces>> {
         if !wanted() {
             return Ok(None);
         }
-        let exporter = exporter().context("set up the export of traces")?;
-        let counted = Counted { exporter, failing: AtomicBool::new(false) };
+        let collector = Collector::new(trusted).context("set up the export of traces")?;
+        let counted = Counted { collector, failing: AtomicBool::new(false) };
         let provider = SdkTracerProvider::builder()
             .with_batch_exporter(counted)
             .with_resource(resource(node))
@@ -67,33 +68,9 @@ where
 }
 
 fn wanted() -> bool {
-    let endpoint = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];
-    endpoint.into_iter().any(|name| variable(name).is_some())
+    setting("ENDPOINT").is_some()
         && !variable("OTEL_SDK_DISABLED").is_some_and(|it| it.eq_ignore_ascii_case("true"))
         && variable("OTEL_TRACES_EXPORTER").is_none_or(|it| it != "none")
-}
-
-/// Returns the value of a variable. An empty one counts as not set.
-fn variable(name: &str) -> Option<String> {
-    env::var(name).ok().filter(|value| !value.is_empty())
-}
-
-fn exporter() -> anyhow::Result<Otlp> {
-    let protocol = variable("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL")
-        .or_else(|| variable("OTEL_EXPORTER_OTLP_PROTOCOL"));
-    let built = match protocol.as_deref() {
-        Some("grpc") => Otlp::builder().with_tonic().build(),
-        None | Some("http/protobuf") => {
-            let http = Otlp::builder().with_http();
-            http.with_protocol(Protocol::HttpBinary).build()
-        }
-        Some(other) => {
-            bail!(
-                "invalid OTEL_EXPORTER_OTLP_PROTOCOL `{other}`: expected `grpc` or `http/protobuf`"
-            )
-        }
-    };
-    Ok(built?)
 }
 
 /// Describes this process with the values of the environment, and adds our own where they are missing.
@@ -119,20 +96,21 @@ fn resource(node: &str) -> Resource {
 /// Counts sent and lost spans. Logs once when the collector becomes unreachable, and once when it is back.
 #[derive(Debug)]
 struct Counted {
-    exporter: Otlp,
+    collector: Collector,
     failing: AtomicBool,
 }
 
 impl SpanExporter for Counted {
     async fn export(&self, batch: Vec<SpanData>) -> OTelSdkResult {
         let spans = batch.len() as u64;
-        let result = self.exporter.export(batch).await;
+        let result = self.collector.exporter.export(batch).await;
         let outcome = if result.is_ok() { "sent" } else { "failed" };
         metrics::counter!("cratekeeper_trace_spans_total", "outcome" => outcome).increment(spans);
         let failed_before = self.failing.swap(result.is_err(), Ordering::Relaxed);
         match &result {
             Err(error) if !failed_before => {
-                tracing::warn!(%error, "traces cannot be exported; requests are not affected");
+                let cause = self.collector.explain(&error.to_string());
+                tracing::warn!(%error, cause = cause.as_deref(), "traces cannot be exported; requests are not affected");
             }
             Ok(()) if failed_before => tracing::info!("trace export resumed"),
             Ok(()) | Err(_) => {}
@@ -141,14 +119,14 @@ impl SpanExporter for Counted {
     }
 
     fn shutdown_with_timeout(&self, timeout: Duration) -> OTelSdkResult {
-        self.exporter.shutdown_with_timeout(timeout)
+        self.collector.exporter.shutdown_with_timeout(timeout)
     }
 
     fn force_flush(&self) -> OTelSdkResult {
-        self.exporter.force_flush()
+        self.collector.exporter.force_flush()
     }
 
     fn set_resource(&mut self, resource: &Resource) {
-        self.exporter.set_resource(resource);
+        self.collector.exporter.set_resource(resource);
     }
 }

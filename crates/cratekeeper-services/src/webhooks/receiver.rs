@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{ConnectionHints, with_causes};
 use cratekeeper_upstream::retry_after;
 use hmac::{Hmac, KeyInit, Mac};
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
@@ -20,6 +20,7 @@ const ANSWER_BYTES_MAX: usize = 1024;
 
 pub struct Receiver {
     client: reqwest::Client,
+    hints: ConnectionHints,
     /// Everyone who knows the URL of a chat can write there, so it never appears in logs or errors.
     url: Url,
     secrets: Vec<Secret>,
@@ -59,8 +60,13 @@ impl Secret {
 
 impl Receiver {
     /// `client` must not follow redirects. They could lead events to another host.
-    pub fn new(client: reqwest::Client, url: Url, secrets: Vec<Secret>) -> Receiver {
-        Receiver { client, url, secrets }
+    pub fn new(
+        client: reqwest::Client,
+        hints: ConnectionHints,
+        url: Url,
+        secrets: Vec<Secret>,
+    ) -> Receiver {
+        Receiver { client, hints, url, secrets }
     }
 
     pub fn url(&self) -> &Url {
@@ -80,11 +86,13 @@ impl Receiver {
             request = request.header("webhook-signature", self.sign(id, &timestamp, &body));
         }
         let deadline = Instant::now() + ANSWER_TIMEOUT;
-        match timeout_at(deadline, request.body(body).send()).await {
-            Ok(Ok(response)) => Answer::read(response, deadline).await,
-            Ok(Err(error)) => Answer::missing(&with_causes(&error.without_url())),
-            Err(_) => Answer::missing(&format!("nothing arrived within {ANSWER_TIMEOUT:?}")),
-        }
+        let url = self.url.as_str();
+        let error = match timeout_at(deadline, request.body(body).send()).await {
+            Ok(Ok(response)) => return Answer::read(response, &self.hints, deadline).await,
+            Ok(Err(error)) => self.hints.wrap(url, error.without_url()),
+            Err(_) => self.hints.wrap(url, format!("nothing arrived within {ANSWER_TIMEOUT:?}")),
+        };
+        Answer::missing(&with_causes(&*error))
     }
 
     /// Returns a signature for each secret.
@@ -104,13 +112,14 @@ impl Answer {
         }
     }
 
-    async fn read(mut response: Response, deadline: Instant) -> Answer {
+    async fn read(mut response: Response, hints: &ConnectionHints, deadline: Instant) -> Answer {
         let delay = response.headers().get(RETRY_AFTER);
         let delay = delay.and_then(|delay| delay.to_str().ok());
         let status = response.status();
+        let described = hints.describe_status(response.url().as_str(), status);
         let mut answer = Answer {
             status: Some(status),
-            text: format!("the receiver returned {status}"),
+            text: format!("the receiver returned {described}"),
             retry_after: delay.and_then(|delay| retry_after(delay, OffsetDateTime::now_utc())),
         };
         let mut body = Vec::new();

@@ -37,7 +37,8 @@ fn zip(files: &[String]) -> Vec<u8> {
 }
 
 fn source(text: &str) -> OsvSource {
-    OsvSource::new(text, Format::Npm.into(), "platform@example.com", None).unwrap()
+    OsvSource::new(text, Format::Npm.into(), "platform@example.com", &CaCertificates::default())
+        .unwrap()
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ use futures::TryStreamExt;
 use url::Url;
 
 use super::TARBALL_BYTES_MAX;
-use crate::import::faults::{patient, unreachable, unreadable};
+use crate::import::faults::{patient, unreadable};
 use crate::import::sources::Access;
 use crate::text_file::read_text;
 
@@ -64,7 +64,7 @@ impl OldRegistry {
                 "crates.io is too large to import. `docs/cargo/mirror.md` shows how to mirror it"
             );
             let checked = upstream.check().await;
-            checked.map_err(|fault| unreachable(fault, source))?;
+            checked.map_err(unreadable)?;
             return Ok(OldRegistry {
                 upstream: Some(upstream),
                 index_url: Some(index_url),

@@ -1,8 +1,7 @@
 //! Finds out whether the address of the old registry already leads to this one.
 
-use std::path::Path;
-
 use cratekeeper_api::IndexConfig;
+use cratekeeper_base::CaCertificates;
 use reqwest::header::WWW_AUTHENTICATE;
 use reqwest::{Client, Response};
 use url::Url;
@@ -13,9 +12,9 @@ use crate::client::{http_client_trusting, in_time};
 pub(super) async fn leads_to(
     url: &Url,
     config: &IndexConfig,
-    ca_file: Option<&Path>,
+    trusted: &CaCertificates,
 ) -> anyhow::Result<bool> {
-    let client = http_client_trusting(url, ca_file)?;
+    let client = http_client_trusting(url, trusted)?;
     let answer = get(&client, url.clone()).await;
     if !answer.is_some_and(|answer| is_from_a_node(&answer)) {
         return Ok(false);

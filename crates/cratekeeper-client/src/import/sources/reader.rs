@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
 use bytes::Bytes;
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{CaCertificates, is_tls_error, with_causes};
 use cratekeeper_domain::{Format, shown};
 use cratekeeper_upstream::{
     Audience, Fault, OldRequest, OldResponse, Options, Postponement, Upstream, retry_after,
@@ -18,8 +18,8 @@ use tokio::time::timeout;
 use url::{Position, Url};
 
 use super::paging::ChangedList;
-use crate::client::tls_problem;
-use crate::import::faults::{in_words, patient, unreachable};
+use crate::client::status_hint;
+use crate::import::faults::{in_words, patient, unreadable};
 
 pub(super) const JSON: &str = "application/json";
 pub(super) const ANYTHING: &str = "*/*";
@@ -39,7 +39,7 @@ pub(in crate::import) struct Access {
     pub(in crate::import) token_file: Option<PathBuf>,
     /// Other hosts that get the token, and may have private addresses.
     pub(in crate::import) hosts: Vec<String>,
-    pub(in crate::import) ca_file: Option<PathBuf>,
+    pub(in crate::import) ca_certificates: CaCertificates,
 }
 
 pub(super) struct Reader {
@@ -164,8 +164,8 @@ impl Reader {
         let attempt = async || {
             let answer = match self.upstream.ask(request).await {
                 // Waiting does not repair a certificate.
-                Err(fault) if tls_problem(&with_causes(&fault)).is_some() => {
-                    return Ok(Err(unreachable(fault, request.url.as_str())));
+                Err(fault) if is_tls_error(&with_causes(&fault)) => {
+                    return Ok(Err(unreadable(fault)));
                 }
                 answered => answered?,
             };
@@ -182,10 +182,7 @@ impl Reader {
             Ok(Err(error)) => error,
             Err(Fault::Unavailable { retry_after, cause }) => match cause.downcast::<Refused>() {
                 Ok(refused) => anyhow::Error::new(*refused),
-                Err(cause) => {
-                    let fault = Fault::Unavailable { retry_after, cause };
-                    unreachable(fault, request.url.as_str())
-                }
+                Err(cause) => unreadable(Fault::Unavailable { retry_after, cause }),
             },
             Err(fault) => anyhow!(in_words(&fault)),
         };
@@ -220,7 +217,7 @@ impl Reader {
             }
             _ => String::new(),
         };
-        Refused { status, advice }
+        Refused { status, advice: format!("{advice}{}", status_hint(status, url)) }
     }
 
     fn postponed(&self, answer: &OldResponse) -> Fault {
@@ -250,7 +247,7 @@ impl Access {
             format,
             token_file: self.token_file.clone(),
             hosts: self.hosts.clone(),
-            ca_file: self.ca_file.clone(),
+            ca_certificates: self.ca_certificates.clone(),
             tarball_bytes_max,
             ..Options::for_crates(index, "cratekeeper import")
         })?)

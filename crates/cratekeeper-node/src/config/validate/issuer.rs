@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{bail, ensure};
 use cratekeeper_identity::{Issuer, IssuerOptions};
 
+use super::node::ca_certificates_with;
 use super::values::{incorrect, invalid, missing};
 use crate::config::file::{self, ConfigFile};
 
@@ -18,7 +19,7 @@ pub(super) fn issuers(config: &ConfigFile) -> anyhow::Result<BTreeMap<String, Is
             !name.is_empty() && !name.starts_with('-') && name.chars().all(allowed),
             invalid("issuer name", name, expected, &format!("[issuer.{name}]"))
         );
-        let issuer = issuer(name, keys)?;
+        let issuer = issuer(name, keys, &config.node)?;
         let same = issuers.iter().find(|(_, other)| other.url() == issuer.url());
         if let Some((other, _)) = same {
             bail!("issuer.{other}.url and issuer.{name}.url are the same. Keep one section.");
@@ -35,14 +36,15 @@ pub(super) fn names(config: &ConfigFile) -> BTreeMap<String, String> {
     names.collect()
 }
 
-fn issuer(name: &str, keys: &file::Issuer) -> anyhow::Result<Issuer> {
+fn issuer(name: &str, keys: &file::Issuer, node: &file::Node) -> anyhow::Result<Issuer> {
     let url = keys.url.clone().ok_or_else(|| {
         let expected = "the URL in the claim \"iss\" of its tokens";
         missing("issuer", expected, &format!("issuer.{name}.url"))
     })?;
+    let ca_key = format!("issuer.{name}.ca_file");
     let options = IssuerOptions {
         url,
-        ca_file: keys.ca_file.as_ref().map(Into::into),
+        ca_certificates: ca_certificates_with(node, keys.ca_file.as_deref(), &ca_key)?,
         token_file: keys.token_file.as_ref().map(Into::into),
         keys_file: keys.keys_file.as_ref().map(Into::into),
     };

@@ -1,12 +1,13 @@
-//! Validates `[node]`: where the node keeps its data, which role it has, and how it leaves its cluster.
+//! Validates `[node]`: where the node keeps its data, which role it has, which CAs it trusts, and how it leaves its cluster.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::ensure;
+use cratekeeper_base::CaCertificates;
 use cratekeeper_cluster::NodeRole;
 
-use super::values::{invalid, within};
+use super::values::{incorrect, invalid, within};
 use crate::config::file::Node;
 use crate::config::settings::DrainSettings;
 
@@ -44,6 +45,21 @@ pub(super) fn memory_bytes(node: &Node) -> anyhow::Result<Option<usize>> {
         }
         bytes => Ok(bytes),
     }
+}
+
+/// Reads the CA certificates for all outgoing connections.
+pub(super) fn ca_certificates(node: &Node) -> anyhow::Result<CaCertificates> {
+    let file = node.ca_file.as_deref().map(Path::new);
+    CaCertificates::default().with_file(file).map_err(|error| incorrect("node.ca_file", error))
+}
+
+/// Like [`ca_certificates`], and adds a section's own `file`, which `key` names.
+pub(super) fn ca_certificates_with(
+    node: &Node,
+    file: Option<&str>,
+    key: &str,
+) -> anyhow::Result<CaCertificates> {
+    ca_certificates(node)?.with_file(file.map(Path::new)).map_err(|error| incorrect(key, error))
 }
 
 pub(super) fn drain(node: &Node) -> anyhow::Result<DrainSettings> {

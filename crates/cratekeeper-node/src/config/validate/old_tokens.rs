@@ -1,29 +1,32 @@
 //! Validates `[old_tokens]`: where the old registry still checks its tokens, and until when.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
-use cratekeeper_client::http_client_trusting;
+use cratekeeper_base::CaSetting;
+use cratekeeper_client::{connection_hints, http_client_trusting};
 use cratekeeper_domain::Day;
 use cratekeeper_services::addresses::host_in;
 use cratekeeper_services::app::HttpSettings;
 use cratekeeper_services::authentication::old_tokens::{OldRegistry, OldTokens};
 use url::Url;
 
+use super::node::ca_certificates_with;
 use super::values::{incorrect, invalid, missing};
-use crate::config::file;
+use crate::config::file::ConfigFile;
 
 const URL_KEY: &str = "old_tokens.check_url";
 const DAY_KEY: &str = "old_tokens.last_day";
+const CA_KEY: &str = "old_tokens.ca_file";
 const EXPECTED_URL: &str = "an http or https URL of the old registry without user and password, such as \"https://old-direct.example.com/@acme%2fui\"";
 const EXPECTED_DAY: &str = "a day such as \"2027-03-31\"";
 
 /// Reads the file with certificates. Sends no requests. A last day in the past is valid, because nodes must still start then.
 pub(super) fn settings(
-    keys: &file::OldTokens,
+    config: &ConfigFile,
     http: &HttpSettings,
 ) -> anyhow::Result<Option<Arc<OldTokens>>> {
+    let keys = &config.old_tokens;
     let (text, last_day) = match (&keys.check_url, &keys.last_day) {
         (None, None) if keys.ca_file.is_none() => return Ok(None),
         (None, _) => return Err(missing("URL for old tokens", EXPECTED_URL, URL_KEY)),
@@ -36,9 +39,11 @@ pub(super) fn settings(
     );
     let day: Day = last_day.parse().map_err(|_| invalid("day", last_day, EXPECTED_DAY, DAY_KEY))?;
     let url = check_url(text, http)?;
-    let ca_file = keys.ca_file.as_ref().map(Path::new);
-    let client = http_client_trusting(&url, ca_file).context("old_tokens.ca_file")?;
-    let tokens = OldTokens::new(OldRegistry::new(client, url), last_day.clone(), day.end().ms());
+
+    let trusted = ca_certificates_with(&config.node, keys.ca_file.as_deref(), CA_KEY)?;
+    let client = http_client_trusting(&url, &trusted).context(CA_KEY)?;
+    let registry = OldRegistry::new(client, connection_hints(&url, CaSetting::Node), url);
+    let tokens = OldTokens::new(registry, last_day.clone(), day.end().ms());
     Ok(Some(Arc::new(tokens)))
 }
 

@@ -8,6 +8,7 @@ use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_identity::{IssuerOptions, Provider, SignInOptions};
 use cratekeeper_services::authentication::sign_in::{RoleGroups, SignInSettings};
 
+use super::node::ca_certificates_with;
 use super::values::{incorrect, invalid, missing, within};
 use crate::config::file::{ConfigFile, SignIn};
 
@@ -31,10 +32,12 @@ pub(super) fn settings(
     })?;
     let key = "sign_in.session_hours";
     let hours = within("time", keys.session_hours, 1..=720, "hours", key)?;
+    let ca_certificates =
+        ca_certificates_with(&config.node, keys.ca_file.as_deref(), "sign_in.ca_file")?;
     let options = SignInOptions {
         issuer: IssuerOptions {
             url: issuer.clone(),
-            ca_file: keys.ca_file.as_ref().map(Into::into),
+            ca_certificates,
             token_file: None,
             keys_file: None,
         },

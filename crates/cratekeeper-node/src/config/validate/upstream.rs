@@ -1,12 +1,15 @@
 //! Validates `[upstream.NAME]` and `[policy]`: the registries that this one mirrors, and the advisories about their packages.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use anyhow::ensure;
+use cratekeeper_base::CaCertificates;
 use cratekeeper_domain::{Format, ImageName, UpstreamName};
 use cratekeeper_downloads::RECORDED_DAYS;
 use cratekeeper_upstream::{AdvisorySource, Audience, Options, OsvSource, Upstream, format_words};
 
+use super::node::ca_certificates_with;
 use super::values::{incorrect, invalid, missing, within};
 use crate::config::file::{self, ConfigFile};
 use crate::config::presets::expanded;
@@ -79,15 +82,14 @@ fn format_of(keys: &file::Upstream) -> Option<Format> {
     Format::ALL.into_iter().find(|it| it.word() == keys.format)
 }
 
-/// Validates the source of advisories. Reads nothing.
+/// Validates the source of advisories. Sends no requests.
 pub(super) fn advisories(
     config: &ConfigFile,
     public_url: &str,
 ) -> anyhow::Result<Option<AdvisorySource>> {
-    let ca_file = config.policy.ca_file.as_ref().map(AsRef::as_ref);
     let source = config.policy.advisories.as_deref();
     let source = source.map(|source| {
-        AdvisorySource::new(source, public_url, ca_file)
+        AdvisorySource::new(source, public_url, &policy_certificates(config, source)?)
             .map_err(|error| incorrect(&format!("policy.{}", error.key), error))
     });
     source.transpose()
@@ -108,14 +110,20 @@ pub(super) fn osv(config: &ConfigFile, public_url: &str) -> anyhow::Result<Vec<O
             && mirrored.iter().all(|it| matches!(it, Format::Crate | Format::File));
         formats.push(if has_only_crates { Format::Crate } else { Format::Npm });
     }
-    let ca_file = config.policy.ca_file.as_ref().map(AsRef::as_ref);
+    let trusted = policy_certificates(config, text)?;
     let parse = |format: Format| {
-        OsvSource::new(text, format.into(), public_url, ca_file).map_err(|error| match error.key {
+        OsvSource::new(text, format.into(), public_url, &trusted).map_err(|error| match error.key {
             "ca_file" => incorrect("policy.ca_file", error),
             _ => incorrect("policy.osv", error),
         })
     };
     formats.into_iter().map(parse).collect()
+}
+
+/// For a source on disk, `policy.ca_file` need not exist.
+fn policy_certificates(config: &ConfigFile, source: &str) -> anyhow::Result<CaCertificates> {
+    let file = config.policy.ca_file.as_deref().filter(|_| Path::new(source.trim()).is_relative());
+    ca_certificates_with(&config.node, file, "policy.ca_file")
 }
 
 pub(in crate::config) fn upstream(
@@ -145,7 +153,11 @@ pub(in crate::config) fn upstream(
         changing: keys.changing.clone(),
         contact: keys.contact.clone().unwrap_or_else(|| public_url.to_owned()),
         proxy: keys.proxy.as_ref().map(|proxy| proxy.reveal().to_owned()),
-        ca_file: keys.ca_file.as_ref().map(Into::into),
+        ca_certificates: ca_certificates_with(
+            &config.node,
+            keys.ca_file.as_deref(),
+            &key("ca_file"),
+        )?,
         tarball_bytes_max: keys.tarball_bytes_max.unwrap_or(match format {
             Format::Crate | Format::Npm => TARBALL_BYTES_MAX,
             Format::Image => config.images.blob_bytes_max,

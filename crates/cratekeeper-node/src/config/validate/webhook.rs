@@ -1,15 +1,16 @@
 //! Validates `[webhook.NAME]`: who gets events about packages.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
-use cratekeeper_client::http_client_trusting;
+use cratekeeper_base::CaSetting;
+use cratekeeper_client::{connection_hints, http_client_trusting};
 use cratekeeper_domain::{Owner, Pattern};
 use cratekeeper_services::webhooks::{EventType, MessageFormat, Receiver, Secret, Webhook};
 use url::Url;
 
+use super::node::ca_certificates_with;
 use super::values::{incorrect, invalid, missing};
 use crate::config::file::{self, ConfigFile};
 use crate::config::secret::secret;
@@ -33,12 +34,12 @@ pub(super) fn webhooks(config: &ConfigFile) -> anyhow::Result<BTreeMap<String, A
             is_name && (1..=64).contains(&name.len()),
             invalid("webhook name", name, expected, &format!("[webhook.{name}]"))
         );
-        Ok((name.clone(), Arc::new(webhook(name, keys)?)))
+        Ok((name.clone(), Arc::new(webhook(name, keys, &config.node)?)))
     });
     webhooks.collect()
 }
 
-fn webhook(name: &str, keys: &file::Webhook) -> anyhow::Result<Webhook> {
+fn webhook(name: &str, keys: &file::Webhook, node: &file::Node) -> anyhow::Result<Webhook> {
     let key = |key: &str| format!("webhook.{name}.{key}");
     let mut formats = MessageFormat::ALL.into_iter();
     let format = formats.find(|format| format.as_str() == keys.format);
@@ -61,15 +62,16 @@ fn webhook(name: &str, keys: &file::Webhook) -> anyhow::Result<Webhook> {
         .iter()
         .map(|owner| Owner::typed(owner).map_err(|error| incorrect(&key("owners"), error)));
     let url = url(&key("url"), keys)?;
-    let ca_file = keys.ca_file.as_ref().map(Path::new);
-    let client = http_client_trusting(&url, ca_file).with_context(|| key("ca_file"))?;
+    let trusted = ca_certificates_with(node, keys.ca_file.as_deref(), &key("ca_file"))?;
+    let client = http_client_trusting(&url, &trusted).with_context(|| key("ca_file"))?;
+    let hints = connection_hints(&url, CaSetting::Node);
     Ok(Webhook {
         name: name.to_owned(),
         format,
         events: events.collect::<anyhow::Result<_>>()?,
         packages: packages.collect::<anyhow::Result<_>>()?,
         owners: owners.collect::<anyhow::Result<_>>()?,
-        receiver: Receiver::new(client, url, secrets(&key("secret"), keys)?),
+        receiver: Receiver::new(client, hints, url, secrets(&key("secret"), keys)?),
     })
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use cratekeeper_base::random_bytes;
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{ConnectionHints, with_causes};
 use http::header::AUTHORIZATION;
 use http::{HeaderName, HeaderValue, StatusCode};
 use tokio::time::Instant;
@@ -21,6 +21,7 @@ const INVENTED_INTERVAL: Duration = Duration::from_secs(3600);
 
 pub struct OldRegistry {
     client: reqwest::Client,
+    hints: ConnectionHints,
     pub url: Url,
     /// When it last refused invented credentials.
     refused_invented: tokio::sync::Mutex<Option<Instant>>,
@@ -28,8 +29,8 @@ pub struct OldRegistry {
 
 impl OldRegistry {
     /// `client` must not follow redirects. They could lead a credential to another host.
-    pub fn new(client: reqwest::Client, url: Url) -> OldRegistry {
-        OldRegistry { client, url, refused_invented: tokio::sync::Mutex::default() }
+    pub fn new(client: reqwest::Client, hints: ConnectionHints, url: Url) -> OldRegistry {
+        OldRegistry { client, hints, url, refused_invented: tokio::sync::Mutex::default() }
     }
 
     /// Returns whether a credential is valid. The error is for the operator.
@@ -48,7 +49,7 @@ impl OldRegistry {
                 );
                 Ok(false)
             }
-            status => Err(unexpected(status)),
+            status => Err(self.unexpected(status)),
         }
     }
 
@@ -58,7 +59,7 @@ impl OldRegistry {
             // Some products hide what is private.
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::NOT_FOUND => {}
             status if status.is_success() => return Err(too_open("without a token")),
-            status => return Err(unexpected(status)),
+            status => return Err(self.unexpected(status)),
         }
         let mut refused = self.refused_invented.lock().await;
         if refused.is_some_and(|time| time.elapsed() < INVENTED_INTERVAL) {
@@ -82,7 +83,9 @@ impl OldRegistry {
             request = request.header(AUTHORIZATION, credential);
         }
         let sent = request.timeout(ANSWER_TIMEOUT).send().await;
-        let response = sent.map_err(|error| with_causes(&error.without_url()))?;
+        let response = sent.map_err(|error| {
+            with_causes(&*self.hints.wrap(self.url.as_str(), error.without_url()))
+        })?;
         // Every answer of a node has its request ID in both headers.
         let header = |name| response.headers().get(name);
         let id = header("x-request-id");
@@ -94,19 +97,20 @@ impl OldRegistry {
         }
         Ok(response.status())
     }
+
+    fn unexpected(&self, status: StatusCode) -> String {
+        let advice = if status.is_redirection() {
+            ". Redirects are not followed, so use a URL that answers strangers with 401"
+        } else {
+            ""
+        };
+        let described = self.hints.describe_status(self.url.as_str(), status);
+        format!("the old registry has answered with {described}{advice}")
+    }
 }
 
 fn too_open(how: &str) -> String {
     format!(
         "the URL also answers requests {how}. Use one that only people with the right to read can open"
     )
-}
-
-fn unexpected(status: StatusCode) -> String {
-    let advice = if status.is_redirection() {
-        ". Redirects are not followed, so use a URL that answers strangers with 401"
-    } else {
-        ""
-    };
-    format!("the old registry has answered with {status}{advice}")
 }
