@@ -2,18 +2,20 @@
 //! keep what must not change.
 
 mod cache;
+mod every_pod;
 mod first_install;
 mod old_addresses;
 mod parents;
 mod rollback;
+mod spellings;
 mod upgrades;
 
 use std::path::PathBuf;
 
 use cratekeeper_domain::TokenText;
 use cratekeeper_tests::chart::{
-    Findings, Helm, NAMESPACE, Workload, chart_directory, compare_with_golden, judge, scenarios,
-    schema_gaps, stale_table,
+    Findings, Helm, NAMESPACE, Rendering, Workload, chart_directory, compare_with_golden, judge,
+    scenarios, schema_gaps, stale_table,
 };
 use cratekeeper_tests::{Scratch, figure, workspace};
 use serde_json::{Value, json};
@@ -30,6 +32,14 @@ const THREE: [&str; 8] = [
     "--set",
     "tarballs.s3.bucket=crates",
 ];
+
+/// Renders the chart with a file that contains `values`.
+fn render(helm: &Helm, values: &str, more: &[&str]) -> Rendering {
+    let scratch = Scratch::new();
+    let file = scratch.path().join("values.yaml");
+    std::fs::write(&file, values).expect("the test's directory is writable");
+    helm.rendered(Some(&file), more)
+}
 
 #[test]
 fn every_scenario_renders_valid_and_consistent_manifests() {
@@ -99,7 +109,7 @@ fn chart_and_release_have_the_same_version() {
 }
 
 /// Each row is `(--set …, part of the error message)`.
-const WRONG: [(&[&str], &str); 47] = [
+const WRONG: [(&[&str], &str); 52] = [
     (
         &[
             "ingress.enabled=true",
@@ -179,7 +189,12 @@ const WRONG: [(&[&str], &str); 47] = [
     (&["backup.cronJob.enabled=true"], "backup.cronJob.enabled needs backup.to"),
     (&["docsWorker.image=toolchain"], "only the scopes read and docs"),
     (&["sbomWorker.image=worker"], "only the scopes read and sbom"),
-    (&["restore.until=5"], "restore"),
+    (&["restore.until=5"], "restore.until needs restore.from"),
+    (&["tarballs.s3.encryption=kms"], "aws:kms"),
+    (&["trustedCa.configMap=a", "trustedCa.secret=b"], "are both set"),
+    (&["proxy.url=http://me:x@proxy"], "proxy.existingSecret"),
+    (&["rescue.to=/backups"], "need each other"),
+    (&["rescue.to=/backups", "rescue.nodes={other-0}"], "such as crates-cratekeeper-0"),
 ];
 
 #[test]

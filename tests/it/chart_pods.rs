@@ -222,17 +222,9 @@ async fn the_default_chart_runs_and_passes_its_smoke_test() {
     pod.run(&[&drain[1..], &ops].concat());
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn the_backup_job_uses_the_store_of_the_nodes() {
-    let Some(helm) = Helm::installed().into_iter().next() else {
-        return;
-    };
-    let scratch = Scratch::new();
-    let s3 = S3Server::with_objects_as_files(&scratch).await;
-    let cluster = Setup::nodes(1).store(s3.store()).start_in(scratch).await;
+fn render_with_bucket(helm: &Helm, s3: &S3Server, more: &str) -> Rendering {
     let values = [
-        "backup.to=s3://crates/saved".to_owned(),
-        "backup.cronJob.enabled=true".to_owned(),
+        more.to_owned(),
         "tarballs.kind=s3".to_owned(),
         "tarballs.s3.pathStyle=true".to_owned(),
         format!("tarballs.s3.bucket={}", s3.bucket()),
@@ -241,8 +233,19 @@ async fn the_backup_job_uses_the_store_of_the_nodes() {
         format!("tarballs.s3.accessKeyId={}", s3.key_id()),
         format!("tarballs.s3.secretAccessKey={}", s3.secret()),
     ];
-    let values: Vec<&str> = values.iter().flat_map(|value| ["--set", value]).collect();
-    let rendering = helm.rendered(None, &values);
+    helm.rendered(None, &["--set", &values.join(",")])
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_backup_job_uses_the_store_of_the_nodes() {
+    let Some(helm) = Helm::installed().into_iter().next() else {
+        return;
+    };
+    let scratch = Scratch::new();
+    let s3 = S3Server::with_objects_as_files(&scratch).await;
+    let cluster = Setup::nodes(1).store(s3.store()).start_in(scratch).await;
+    let values = "backup.to=s3://crates/saved,backup.cronJob.enabled=true";
+    let rendering = render_with_bucket(&helm, &s3, values);
     let job = workload(&rendering, "CronJob", &format!("{NAME}-backup"));
     let mut pod = Pod::new(&rendering, &job, "backup-29000-x7k2p", &cluster.scratch);
     let server = ("CRATEKEEPER_SERVER", cluster.public_url.clone());
@@ -253,6 +256,68 @@ async fn the_backup_job_uses_the_store_of_the_nodes() {
     pod.environment.remove("CRATEKEEPER_TOKEN_FILE");
     pod.run(&pod.arguments);
     assert!(s3.data().join("saved").exists(), "there is no backup");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_rescue_pod_saves_a_volume_with_the_nodes_settings() {
+    let Some(helm) = Helm::installed().into_iter().next() else {
+        return;
+    };
+    let scratch = Scratch::new();
+    let s3 = S3Server::with_objects_as_files(&scratch).await;
+    let name = format!("{NAME}-0");
+    let values = format!("rescue.to=s3://crates/saved,rescue.nodes[0]={name}");
+    let rendering = render_with_bucket(&helm, &s3, &values);
+
+    let ports = Ports::free();
+    let node = Pod::new(&rendering, &workload(&rendering, "StatefulSet", NAME), &name, &scratch);
+    let process = node.start("node", &ports, &[], &scratch);
+    ports.wait_ready("the node of the chart").await;
+    process.kill();
+
+    let rescue = workload(&rendering, "Pod", &format!("{name}-rescue"));
+    let claim = &rescue.spec()["volumes"][0]["persistentVolumeClaim"];
+    assert_eq!(claim["claimName"], format!("data-{name}"));
+    let verify = Pod::new(&rendering, &rescue, "rescue", &scratch);
+    let mut first = rescue.clone();
+    first.template["spec"]["containers"] = rescue.spec()["initContainers"].clone();
+    let save = Pod::new(&rendering, &first, "rescue", &scratch);
+    let volume = "var/lib/cratekeeper";
+    fs::rename(node.root.join(volume), save.root.join(volume)).expect("the mount point is empty");
+
+    assert!(save.run(&save.arguments).contains("last log entry: term"));
+    assert!(verify.run(&verify.arguments).contains("are intact"));
+    assert!(s3.data().join("saved").join(name).exists(), "there is no backup");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn jobs_trust_the_company_ca_and_that_of_the_registry() {
+    let Some(helm) = Helm::installed().into_iter().next() else {
+        return;
+    };
+    let (scratch, ports) = (Scratch::new(), Ports::free());
+    let url = format!("https://localhost:{}", ports.http);
+    let values = format!(
+        "publicUrl={url},tls.mode=existingSecret,tls.existingSecret=tls,trustedCa.secret=company,test.caSecret=own"
+    );
+    let rendering = helm.rendered(None, &["--set", &values]);
+
+    let nodes = workload(&rendering, "StatefulSet", NAME);
+    let node = Pod::new(&rendering, &nodes, &format!("{NAME}-0"), &scratch);
+    let authority = Authority::new("the authority of this installation");
+    let files = CertificateFiles::in_directory(&node.root.join("run/cratekeeper/tls"));
+    files.issue(&Leaf::of("localhost"), &authority);
+    let public_url = ["--set".to_owned(), format!("http.public_url={url}")];
+    let _process = node.start("node", &ports, &public_url, &scratch);
+    ports.wait_ready("the node of the chart").await;
+
+    let smoke = workload(&rendering, "Pod", &format!("{NAME}-smoke"));
+    for volume in ["outgoing-ca", "registry-ca"] {
+        let pod = Pod::new(&rendering, &smoke, volume, &scratch);
+        let file = pod.root.join(format!("run/cratekeeper/{volume}/ca.crt"));
+        fs::write(file, &authority.pem).expect("the pod mounts this volume");
+        pod.run(&pod.arguments);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

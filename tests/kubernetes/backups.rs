@@ -1,8 +1,10 @@
-//! Scheduled backups, and a restore after all volumes are lost.
+//! Scheduled backups, and a restore after most or all volumes are lost.
 
-use cratekeeper_tests::Package;
+use cratekeeper_tests::{Client, Package};
 
-use crate::harness::{GUIDE, Release, eventually};
+use crate::harness::{GUIDE, NODES, Release, block, eventually};
+
+const RECOVERY: &str = "docs/operate/disaster-recovery.md";
 
 scenario!(
     a_backup_of_the_leader_restores_the_registry,
@@ -53,6 +55,48 @@ async fn a_backup_of_the_cron_job_restores_the_registry(release: &Release) {
     })
     .await;
     restore(release, &place, &package).await;
+}
+
+scenario!(
+    the_last_volume_recovers_a_lost_quorum,
+    "quorum",
+    Mistake {
+        file: "templates/rescue.yaml",
+        right: r#""resources" "securityContext""#,
+        wrong: r#""resources""#,
+        noticed: "violates PodSecurity",
+    }
+);
+async fn the_last_volume_recovers_a_lost_quorum(release: &Release) {
+    let place = create_bucket(release).await;
+    release.run("kubectl create configmap company-ca --from-file ca.crt=/etc/ssl/certs/ca-certificates.crt").await;
+    release.install("--set trustedCa.configMap=company-ca").await;
+    let package = Package::new("precious", "1.0.0");
+    release.publish(&package).await;
+    let before = release.healthy().await;
+    let survivor = Client::new(&release.pod(&format!("{NODES}-2")).await.url(), &release.token());
+    eventually("the last node has the crate", 60, async || {
+        !survivor.index_lines("precious").await.is_empty()
+    })
+    .await;
+
+    let lose_volumes = format!(
+        "kubectl delete pvc data-{NODES}-0 data-{NODES}-1 --wait=false
+        kubectl delete pod {NODES}-0 {NODES}-1 --grace-period 1"
+    );
+    release.run(&lose_volumes).await;
+
+    // The steps share a variable, so they need one shell.
+    let steps = ["--cascade=orphan", "rescue.nodes", "kubectl wait", "patch pv", "restore.from"];
+    let commands = steps.map(|marker| block(RECOVERY, marker)).join("\n");
+    let output = release.run(&commands.replace("s3://crates-backup", &place)).await;
+    assert!(output.contains("last log entry: term"), "{output}");
+
+    release.reachable().await;
+    release.assert_has(&package).await;
+    assert_ne!(release.healthy().await.history, before.history);
+    release.upgrade("--set restore.from=").await;
+    release.terminal.follow(GUIDE, "helm test").await;
 }
 
 /// Returns a place for backups in a new bucket.

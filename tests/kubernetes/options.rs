@@ -153,7 +153,7 @@ scenario!(
     the_worker_documents_a_crate,
     "docs",
     Mistake {
-        file: "templates/workers.yaml",
+        file: "templates/_outgoing.tpl",
         right: "CRATEKEEPER_CA_FILE",
         wrong: "CRATEKEEPER_CA",
         noticed: "the crate has documentation",

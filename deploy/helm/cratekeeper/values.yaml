@@ -14,7 +14,7 @@ publicUrl: ""
 oldAddresses: []
 # -- DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
-# -- Address to listen on. Use `[::]` if pods only have IPv6 addresses.
+# -- Address to listen on. Use `"::"` if pods only have IPv6 addresses.
 listenAddress: 0.0.0.0
 # -- Replaces the name of the chart in the names of all objects. It cannot change while the release exists.
 nameOverride: ""
@@ -28,7 +28,7 @@ commonAnnotations: {}
 image:
   # -- Image, including the host of its registry, but without a tag.
   repository: cratekeeper
-  # -- Tag of the image. Empty: the appVersion of the chart.
+  # -- Tag of the image, which can end with `@sha256:…`. Quote tags such as `"1.0"` and `"0123"`, which YAML would change. Empty: the appVersion of the chart.
   tag: ""
   # -- Digest of the image (`sha256:…`), instead of the tag.
   digest: ""
@@ -77,6 +77,12 @@ tarballs:
     endpoint: ""
     # -- Put the bucket in the path instead of the host name. Many S3-compatible stores need this.
     pathStyle: false
+    # -- Server-side encryption to request with each write: `AES256`, `aws:kms` or `aws:kms:dsse`. Empty: the default of the bucket.
+    encryption: ""
+    # -- ID or ARN of the KMS key for `encryption`. Empty: the default key.
+    kmsKeyId: ""
+    # -- Send checksums with uploads. Turn this off for stores that reject them, such as Google Cloud Storage.
+    checksums: true
     # -- Answer downloads with a signed URL that is valid for this many seconds. Null: the nodes stream the packages.
     redirectSeconds: null
     # -- Secret with the credentials. Empty, and no credentials below: from the provider, such as IRSA (`serviceAccount.annotations`) or EKS Pod
@@ -90,6 +96,24 @@ tarballs:
     accessKeyId: ""
     # -- Secret access key, for evaluation. The chart stores it in a Secret.
     secretAccessKey: ""
+
+trustedCa:
+  # -- ConfigMap with your company's CA certificates. All pods trust them for outgoing connections, in addition to the public CAs. They never
+  # authenticate other nodes (README, "Private CA and proxy").
+  configMap: ""
+  # -- Secret with these certificates, instead of a ConfigMap.
+  secret: ""
+  # -- Key of the PEM bundle in the ConfigMap or Secret.
+  key: ca.crt
+
+proxy:
+  # -- Proxy for outgoing requests of all pods, such as `http://proxy.corp.example:3128`.
+  url: ""
+  # -- Secret with the key `url`, instead of `url`, for a proxy that needs a password.
+  existingSecret: ""
+  # -- Hosts, domains and networks to reach without the proxy, such as an internal bucket. The chart adds the registry itself, names that end with
+  # `.svc` or `clusterDomain`, and the local addresses that provide AWS credentials.
+  noProxy: []
 
 # -- Registries to mirror, by name, such as `crates-io: {index: crates.io, contact: platform@example.com}`. The keys are those of `[upstream.NAME]` in
 # cratekeeper.toml.
@@ -123,9 +147,9 @@ tls:
     dnsNames: []
     # -- Add the DNS names of the Service. Turn this off if the issuer only signs public names.
     internalNames: true
-    # -- Lifetime of a certificate.
+    # -- Lifetime of a certificate, such as `24h` or `90d`.
     duration: 2160h
-    # -- Time before the expiry at which the certificate is renewed.
+    # -- Time before the expiry at which the certificate is renewed. It must be less than `duration`. Empty: a third of the lifetime.
     renewBefore: 720h
 
 peerTls:
@@ -140,9 +164,9 @@ peerTls:
   certManager:
     # -- Issuer or ClusterIssuer, as `{name, kind, group}`. It must not sign any other certificates. Empty: the chart creates one.
     issuerRef: {}
-    # -- Lifetime of a certificate.
+    # -- Lifetime of a certificate, such as `24h` or `90d`.
     duration: 2160h
-    # -- Time before the expiry at which the certificate is renewed.
+    # -- Time before the expiry at which the certificate is renewed. It must be less than `duration`. Empty: a third of the lifetime.
     renewBefore: 720h
   selfSigned:
     # -- Lifetime of the CA and the certificate, in days.
@@ -216,7 +240,7 @@ networkPolicy:
     from: []
   ops:
     # -- Sources that may access probes and metrics, as NetworkPolicy peers, such as the namespace of Prometheus, or a load balancer with health checks.
-  # Empty: only the kubelet.
+    # Empty: only the kubelet.
     from: []
   # -- Destinations that the nodes may access in addition to DNS and each other, as NetworkPolicy egress rules. Empty: all. With `upstreams`, `signIn`,
   # `issuers` or `webhooks`, port 443 of public addresses is added. Hosts in your own network, and proxies, need a rule. So does the bucket, and
@@ -235,9 +259,9 @@ persistence:
   # -- Store the data on persistent volumes. Without them, a pod that moves joins as a new node, and all data is lost when all pods stop. The values
   # of this section, except for `retention`, cannot change while the StatefulSet exists (README, "Larger volumes").
   enabled: true
-  # -- Size of the volume of each node.
+  # -- Size of the volume of each node, with a unit.
   size: 10Gi
-  # -- Storage class. Empty: the default class.
+  # -- Storage class, or `"-"` for static volumes without one. Empty: the default class.
   storageClass: ""
   # -- Access modes of the claims.
   accessModes:
@@ -278,24 +302,24 @@ securityContext:
   capabilities:
     drop:
       - ALL
-# -- Annotations of the pods.
+# -- Annotations of all pods. Workers, the CronJob and the test can have their own instead.
 podAnnotations: {}
 # -- Labels of all pods, including those of workers and jobs.
 podLabels: {}
-# -- Labels of the machines that may run a node.
+# -- Labels of the machines that may run nodes, workers and jobs.
 nodeSelector: {}
-# -- Tolerations of the pods.
+# -- Tolerations of all pods.
 tolerations: []
-# -- Affinity of the pods, instead of `podAntiAffinity`.
+# -- Affinity of the nodes, instead of `podAntiAffinity`.
 affinity: {}
 # -- Whether two nodes may run on one machine: `soft` avoids it, `hard` forbids it, `none` allows it.
 podAntiAffinity: soft
 # -- Whether two of three nodes may run in one zone: `soft` avoids it, `hard` forbids it, and needs three zones. Volumes stay in the zone in which their
 # pod ran first, so choose `hard` before you install, or check the zones first.
 zoneSpread: soft
-# -- Topology spread constraints of the pods, instead of `zoneSpread`. Null: spread over zones and machines as evenly as possible.
+# -- Topology spread constraints of the nodes, instead of `zoneSpread`. Null: spread over zones and machines as evenly as possible.
 topologySpreadConstraints: null
-# -- Priority class of the pods.
+# -- Priority class of all pods.
 priorityClassName: ""
 
 podDisruptionBudget:
@@ -369,12 +393,14 @@ backup:
   cronJob:
     # -- Create the backups with a CronJob instead of the leader. The alerts of the chart do not cover it, so monitor failed jobs.
     enabled: false
-    # -- Schedule in cron format.
+    # -- Schedule in cron format, or a macro such as `"@daily"`.
     schedule: "17 * * * *"
     # -- Secret with a `token` that has the scope `admin`. Empty: the first admin token.
     tokenSecret: ""
     # -- Number of finished jobs to keep, and of failed ones.
     historyLimit: 3
+    # -- Annotations of the pod. Null: the same as `podAnnotations`.
+    podAnnotations: null
     # -- Resource requests and limits of the job.
     resources:
       requests:
@@ -394,6 +420,8 @@ docsWorker:
   # -- Destinations that the worker may access in addition to DNS and the nodes, as NetworkPolicy egress rules. It needs `publicUrl`, and crates.io unless
   # the registry mirrors it. Empty: all, except metadata services of clouds.
   egress: []
+  # -- Annotations of the pod. Null: the same as `podAnnotations`. Use `{}` if those grant access to secrets or cloud roles.
+  podAnnotations: null
   # -- Resource requests and limits of the worker.
   resources:
     requests:
@@ -413,6 +441,8 @@ sbomWorker:
   volumeSize: 40Gi
   # -- Destinations that the worker may access in addition to DNS and the nodes, as NetworkPolicy egress rules. Empty: all, except metadata services of clouds.
   egress: []
+  # -- Annotations of the pod. Null: the same as `podAnnotations`. Use `{}` if those grant access to secrets or cloud roles.
+  podAnnotations: null
   # -- Resource requests and limits of the worker. syft can use 3 GiB.
   resources:
     requests:
@@ -422,10 +452,16 @@ sbomWorker:
       memory: 4Gi
 
 restore:
-  # -- Backup to restore when the cluster is bootstrapped: `s3://bucket/prefix` or a path. Ignored by a cluster that already has data.
+  # -- Backup to restore when the cluster is bootstrapped: `s3://bucket/prefix` or an absolute path on an extra volume. Ignored by a cluster that already has data.
   from: ""
   # -- Last event to restore: its sequence number, or a time (RFC 3339). Empty: all events.
   until: ""
+
+rescue:
+  # -- Stopped nodes whose volumes to back up, by the names of their pods. Only for `helm template`: see docs/operate/disaster-recovery.md.
+  nodes: []
+  # -- Location of these backups: `s3://bucket/prefix`, or an absolute path on an extra volume. Each gets a folder with the name of its node.
+  to: ""
 
 metrics:
   serviceMonitor:
@@ -435,7 +471,7 @@ metrics:
     labels: {}
     # -- Interval between scrapes.
     interval: 30s
-    # -- Timeout of a scrape.
+    # -- Timeout of a scrape. It must not exceed `interval`.
     scrapeTimeout: 10s
   prometheusRule:
     # -- Create a PrometheusRule with the alerts of the chart.
@@ -460,8 +496,10 @@ test:
   server: ""
   # -- Secret with a `token` that has the scopes `read`, `publish-new`, `publish-update` and `yank`. Empty: the first admin token.
   tokenSecret: ""
-  # -- Secret with `ca.crt`, if `tls` uses a private CA. The CronJob for backups and both workers then also use it and `test.server`.
+  # -- Secret with `ca.crt`, if `tls` uses a private CA that `trustedCa` lacks. The CronJob for backups and both workers then also use it and `test.server`.
   caSecret: ""
+  # -- Annotations of the pod. Null: the same as `podAnnotations`.
+  podAnnotations: null
   # -- Resource requests and limits of the pod.
   resources:
     requests:
@@ -472,13 +510,13 @@ test:
 extraEnv: []
 # -- Secrets and ConfigMaps with environment variables for the nodes.
 extraEnvFrom: []
-# -- Additional volumes of the pods.
+# -- Additional volumes of the nodes and the CronJob.
 extraVolumes: []
 # -- Mounts for these volumes.
 extraVolumeMounts: []
 # -- Containers that run before the node.
 initContainers: []
-# -- Additional containers of the pods.
+# -- Additional containers of the nodes.
 extraContainers: []
-# -- Additional objects. They can contain template expressions.
+# -- Additional objects, as maps or as text. They can contain template expressions.
 extraObjects: []

@@ -43,3 +43,17 @@ fn a_parent_chart_enables_each_registry_separately() {
         alone.expect_err("without a parent chart it would do nothing");
     }
 }
+
+#[test]
+fn an_alias_with_capitals_gives_valid_names() {
+    let scratch = Scratch::new();
+    parent(scratch.path(), ["cargoRegistry", "npm_registry"]);
+    for helm in Helm::installed() {
+        let rendering = helm.template_of(scratch.path(), None, &[]).unwrap();
+        rendering.get("Service", "crates-npm-registry");
+
+        // A release with `fullnameOverride` already has this label in its immutable selector.
+        let selector = &rendering.get("StatefulSet", "crates-cargoregistry")["spec"]["selector"];
+        assert_eq!(selector["matchLabels"]["app.kubernetes.io/name"], "cargoRegistry");
+    }
+}

@@ -1,9 +1,11 @@
 //! Upgrades of an installed chart: what they preserve, what restarts pods, and what is refused before anything changes.
 
+use std::os::unix::fs::symlink;
+
 use cratekeeper_domain::TokenText;
 use cratekeeper_tests::Scratch;
 use cratekeeper_tests::chart::{
-    Helm, KubeApi, Rendering, Workload, as_pod_sees_it, released_chart, scenarios,
+    Helm, KubeApi, Rendering, Workload, as_pod_sees_it, chart_directory, released_chart, scenarios,
 };
 use serde_json::{Value, json};
 
@@ -146,7 +148,7 @@ fn set(values: &[&'static str]) -> Vec<&'static str> {
 #[test]
 fn upgrades_that_would_lose_data_are_refused() {
     /// Each row is `(--set …, part of the error message)`, for a release without values.
-    const REFUSED: [(&[&str], &str); 10] = [
+    const REFUSED: [(&[&str], &str); 12] = [
         (
             &["nameOverride=registry"],
             "--set nameOverride=cratekeeper --set fullnameOverride=crates-cratekeeper",
@@ -160,6 +162,8 @@ fn upgrades_that_would_lose_data_are_refused() {
         (&["persistence.enabled=false"], "persistence.enabled: it cannot change to false"),
         (&["persistence.size=20Gi"], "have a size of 10Gi"),
         (&["persistence.storageClass=fast"], "persistence.storageClass"),
+        (&["persistence.storageClass=-"], "persistence.storageClass"),
+        (&["rescue.to=/backups", "rescue.nodes={crates-cratekeeper-0}"], "use `helm template`"),
         (&["persistence.accessModes={ReadWriteOncePod}"], "persistence.accessModes"),
         (
             &["persistence.annotations.a=b", "persistence.size=9Gi"],
@@ -286,5 +290,45 @@ fn autoscaling_starts_with_the_current_read_replicas() {
         api.change("StatefulSet", &readers, "/spec/replicas", json!(7));
         let later = upgraded(&helm, &api, &scaled).expect("an upgrade");
         assert_eq!(later.get("StatefulSet", &readers)["spec"]["replicas"], 7);
+    }
+}
+
+#[test]
+fn static_volumes_keep_their_storage_class() {
+    const CLASS: &str = "/spec/volumeClaimTemplates/0/spec/storageClassName";
+    let values = set(&["persistence.storageClass=-"]);
+    for helm in Helm::installed() {
+        let api = KubeApi::start();
+        api.install(&helm.rendered(None, &values));
+        // The chart of 0.6.0 wrote the second one.
+        for class in [json!(""), json!("-")] {
+            api.change("StatefulSet", NAME, CLASS, class.clone());
+            let after = upgraded(&helm, &api, &values).unwrap();
+            assert_eq!(after.get("StatefulSet", NAME).pointer(CLASS), Some(&class));
+        }
+    }
+}
+
+/// `--reuse-values` replaces the defaults of the new chart with those of the installed one.
+#[test]
+fn the_chart_renders_with_the_defaults_of_the_released_one() {
+    let scratch = Scratch::new();
+    let Some(released) = released_chart(&scratch) else {
+        return;
+    };
+    let mixed = scratch.path().join("mixed");
+    std::fs::create_dir(&mixed).unwrap();
+    symlink(released.join("values.yaml"), mixed.join("values.yaml")).unwrap();
+    for part in ["Chart.yaml", "files", "templates", "values.schema.json"] {
+        symlink(chart_directory().join(part), mixed.join(part)).unwrap();
+    }
+
+    let values = released.join("ci/everything-values.yaml");
+    for helm in Helm::installed() {
+        for more in [Vec::new(), set(&["trustedCa.secret=ca", "proxy.url=http://proxy"])] {
+            let reused = helm.template_of(&mixed, Some(&values), &more).unwrap();
+            let reset = helm.rendered(Some(&values), &more);
+            assert_eq!(reused.get("StatefulSet", "crates"), reset.get("StatefulSet", "crates"));
+        }
     }
 }

@@ -3,6 +3,7 @@
 # external: Secret/public-tls
 # external: Secret/peer-tls
 # external: Secret/authority
+# external: Secret/company-ca
 # external: Secret/backup-token
 # external: Secret/smoke-token
 # external: Secret/docs-token
@@ -56,6 +57,15 @@ tarballs:
     pathStyle: true
     accessKeyId: GK0123456789
     secretAccessKey: only for trying
+    encryption: aws:kms
+    kmsKeyId: alias/crates
+    checksums: false
+trustedCa:
+  secret: company-ca
+proxy:
+  url: http://proxy.example.org:3128
+  noProxy:
+    - .corp.example
 upstreams:
   crates-io:
     index: crates.io

@@ -9,7 +9,7 @@
 {{- define "cratekeeper.cacheConfig" -}}
 {{- $config := dict -}}
 {{- if eq .Values.tarballs.kind "s3" -}}
-{{- $size := dig "size" "" (default dict .Values.cache) | toString -}}
+{{- $size := include "cratekeeper.text" (.Values.cache).size -}}
 {{- $volume := include "cratekeeper.cacheVolume" . | fromYaml -}}
 {{- if $volume }}{{ $_ := set $config "directory" "/var/cache/cratekeeper" }}{{ end -}}
 {{- if $size }}{{ $_ := set $config "bytes_max" (include "cratekeeper.bytes" $size | int64) }}{{ end -}}

@@ -14,6 +14,8 @@
 {{- end -}}
 {{- include "cratekeeper.checkSecrets" . -}}
 {{- include "cratekeeper.checkIdentity" . -}}
+{{- include "cratekeeper.checkOutgoing" . -}}
+{{- include "cratekeeper.checkRescue" . -}}
 {{- include "cratekeeper.checkLive" . -}}
 {{- include "cratekeeper.checkBudget" . -}}
 {{- if and .Values.backup.every (not .Values.backup.to) -}}
@@ -74,6 +76,25 @@
 {{- end -}}
 {{- end -}}
 
+{{- define "cratekeeper.checkRescue" -}}
+{{- $rescue := default dict .Values.rescue -}}
+{{- $name := include "cratekeeper.fullname" . -}}
+{{- if ne (empty $rescue.nodes) (empty $rescue.to) -}}
+{{- fail "rescue.nodes and rescue.to need each other: name the pods whose volumes remain, and a location for their backups" -}}
+{{- end -}}
+{{- if and $rescue.nodes .Release.IsUpgrade -}}
+{{- fail "rescue.nodes: an upgrade would start the nodes, which must be stopped; use `helm template`, as in docs/operate/disaster-recovery.md" -}}
+{{- end -}}
+{{- if and $rescue.nodes (not .Values.persistence.enabled) -}}
+{{- fail "rescue.nodes: without persistence, a stopped node has no volume; restore a backup with restore.from" -}}
+{{- end -}}
+{{- range $rescue.nodes -}}
+{{- if not (regexMatch (printf "^%s(-readers)?-[0-9]+$" $name) .) -}}
+{{- fail (printf "rescue.nodes: %s is not a node of this release; use the name of its pod, such as %s-0" . $name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Maximum time for `cratekeeper drain`, in seconds: it waits, transfers leadership and lingers. */}}
 {{- define "cratekeeper.drainSeconds" -}}
 {{- add (int .Values.drain.waitSeconds) (int .Values.drain.lingerSeconds) 10 -}}
@@ -86,7 +107,7 @@
 
 {{/* The same, with the time to finish uploads and downloads. */}}
 {{- define "cratekeeper.graceSeconds" -}}
-{{- $finish := int (dig "node" "drain_finish_seconds" 120 .Values.config) -}}
+{{- $finish := int (dig "node" "drain_finish_seconds" 120 (default dict .Values.config)) -}}
 {{- add (include "cratekeeper.drainSeconds" .) (max 20 $finish) 10 -}}
 {{- end -}}
 

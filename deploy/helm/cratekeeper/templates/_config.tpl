@@ -1,7 +1,7 @@
 {{/* The configuration of the nodes. What they get by environment is in _pod.tpl. */}}
 
 {{- define "cratekeeper.clusterId" -}}
-{{- default (include "cratekeeper.fullname" .) .Values.cluster.id -}}
+{{- include "cratekeeper.text" .Values.cluster.id | default (include "cratekeeper.fullname" .) -}}
 {{- end -}}
 
 {{/* Is there only one node? Then no other node needs its peer port. */}}
@@ -46,8 +46,10 @@ because other names would mean another CA. */}}
 {{/* The keys that the chart sets, as JSON. If they change, the pods restart. */}}
 {{- define "cratekeeper.fixedConfig" -}}
 {{- $listen := .Values.listenAddress -}}
+{{- if and (contains ":" $listen) (not (hasPrefix "[" $listen)) }}{{ $listen = printf "[%s]" $listen }}{{ end -}}
 {{- $secrets := "/run/cratekeeper" -}}
 {{- $node := dict "data_dir" "/var/lib/cratekeeper" "drain_wait_seconds" .Values.drain.waitSeconds "drain_linger_seconds" .Values.drain.lingerSeconds -}}
+{{- with include "cratekeeper.trustedCaFile" . }}{{ $_ := set $node "ca_file" . }}{{ end -}}
 {{- $http := dict "listen" (printf "%s:8080" $listen) "public_url" (include "cratekeeper.publicUrl" .) -}}
 {{- if ne .Values.tls.mode "none" -}}
 {{- $_ := set $http "tls_certificate" (printf "%s/tls/tls.crt" $secrets) -}}
@@ -64,7 +66,7 @@ because other names would mean another CA. */}}
 {{- $_ := set $peer "tls_ca" (printf "%s/peer-tls/ca.crt" $secrets) -}}
 {{- if eq .Values.peerTls.mode "certManager" }}{{ $_ := set $peer "require_cluster_in_certificate" true }}{{ end -}}
 {{- end -}}
-{{- $cluster := dict "start" "ordinal" "id" (include "cratekeeper.clusterId" .) "admin_login" .Values.admin.login "admin_token_file" (printf "%s/admin/token" $secrets) -}}
+{{- $cluster := dict "start" "ordinal" "id" (include "cratekeeper.clusterId" .) "admin_login" (include "cratekeeper.text" .Values.admin.login) "admin_token_file" (printf "%s/admin/token" $secrets) -}}
 {{- $config := dict "node" $node "http" $http "peer" $peer "cluster" $cluster -}}
 {{- $_ := set $config "ops" (dict "listen" (printf "%s:9090" $listen)) -}}
 {{- $_ := set $config "log" (dict "format" .Values.log.format "level" .Values.log.level) -}}
@@ -85,7 +87,7 @@ because other names would mean another CA. */}}
 {{/* Do the nodes connect to the internet, for mirrors, advisories, sign-ins, the keys of issuers or webhooks? */}}
 {{- define "cratekeeper.needsInternet" -}}
 {{- range .Values.policy }}{{ if hasPrefix "http" (default "" .) }}yes{{ end }}{{ end -}}
-{{- if or .Values.signIn .Values.webhooks .Values.config.old_tokens }}yes{{ end -}}
+{{- if or .Values.signIn .Values.webhooks (.Values.config).old_tokens }}yes{{ end -}}
 {{- range .Values.issuers }}{{ if not .keys_file }}yes{{ end }}{{ end -}}
 {{- range .Values.upstreams }}{{ if not .offline }}yes{{ end }}{{ end -}}
 {{- end -}}
@@ -96,10 +98,10 @@ because other names would mean another CA. */}}
 {{- $_ := set $config "directory" (ternary "/var/lib/cratekeeper-tarballs" "/var/lib/cratekeeper/tarballs" (not (empty .Values.tarballs.disk.existingClaim))) -}}
 {{- else -}}
 {{- with .Values.tarballs.s3 -}}
-{{- $_ := set $config "bucket" .bucket -}}
-{{- if .prefix }}{{ $_ := set $config "prefix" .prefix }}{{ end -}}
-{{- if .region }}{{ $_ := set $config "region" .region }}{{ end -}}
-{{- if .endpoint }}{{ $_ := set $config "endpoint" .endpoint }}{{ end -}}
+{{- range $key, $value := dict "bucket" .bucket "prefix" .prefix "region" .region "endpoint" .endpoint "encryption" .encryption "kms_key_id" .kmsKeyId -}}
+{{- with include "cratekeeper.text" $value }}{{ $_ := set $config $key . }}{{ end -}}
+{{- end -}}
+{{- if eq (toString .checksums) "false" }}{{ $_ := set $config "checksums" false }}{{ end -}}
 {{- if .pathStyle }}{{ $_ := set $config "path_style" true }}{{ end -}}
 {{- if .redirectSeconds }}{{ $_ := set $config "redirect_seconds" .redirectSeconds }}{{ end -}}
 {{- end -}}
@@ -148,6 +150,6 @@ because other names would mean another CA. */}}
 {{- end -}}
 {{- $_ := set $config.cluster "peers" $peers -}}
 {{- if .Values.restore.from }}{{ $_ := set $config.cluster "restore_from" .Values.restore.from }}{{ end -}}
-{{- if .Values.restore.until }}{{ $_ := set $config.cluster "restore_until" .Values.restore.until }}{{ end -}}
+{{- with include "cratekeeper.text" .Values.restore.until }}{{ $_ := set $config.cluster "restore_until" . }}{{ end -}}
 {{- toJson $config -}}
 {{- end -}}

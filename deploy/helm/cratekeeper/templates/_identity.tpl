@@ -15,6 +15,7 @@ that the section uses: a file name without a slash is one of them. */}}
 {{- end -}}
 {{- range $section := $sections -}}
 {{- $keys := omit $section.keys "existingSecret" -}}
+{{- with $keys.client_id }}{{ $_ := set $keys "client_id" (include "cratekeeper.text" .) }}{{ end -}}
 {{- $files := list -}}
 {{- range $key, $file := $section.keys -}}
 {{- if and (hasSuffix "_file" $key) $file (not (hasPrefix "/" (toString $file))) -}}

@@ -6,10 +6,6 @@ server, tokenSecret, env, envFrom, volumes, mounts, resources. */}}
 app.kubernetes.io/component: {{ .component }}
 {{- end -}}
 
-{{- define "cratekeeper.jobPodLabels" -}}
-{{- toYaml (mergeOverwrite (dict) .root.Values.commonLabels .root.Values.podLabels (include "cratekeeper.jobLabels" . | fromYaml)) -}}
-{{- end -}}
-
 {{/* The URL for these requests. Its host is in the certificate. */}}
 {{- define "cratekeeper.askUrl" -}}
 {{- $named := and (eq .Values.tls.mode "certManager") .Values.tls.certManager.internalNames -}}
@@ -18,22 +14,10 @@ app.kubernetes.io/component: {{ .component }}
 
 {{- define "cratekeeper.jobSpec" -}}
 {{- $values := .root.Values -}}
+{{- $outgoing := include "cratekeeper.clientOutgoing" . | fromJson -}}
 restartPolicy: Never
 serviceAccountName: {{ include "cratekeeper.serviceAccount" .root | quote }}
-automountServiceAccountToken: false
-enableServiceLinks: false
-securityContext:
-  {{- include "cratekeeper.podSecurity" .root | nindent 2 }}
-{{- with $values.imagePullSecrets }}
-imagePullSecrets:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- range $key := list "nodeSelector" "tolerations" }}
-{{- with get $values $key }}
-{{ $key }}:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- end }}
+{{ include "cratekeeper.podSettings" . }}
 containers:
   - name: {{ .component | quote }}
     image: {{ include "cratekeeper.image" .root | quote }}
@@ -41,8 +25,7 @@ containers:
     args:
       {{- toYaml .args | nindent 6 }}
     env:
-      {{- $env := list (dict "name" "CRATEKEEPER_SERVER" "value" (default (include "cratekeeper.askUrl" .root) .server)) }}
-      {{- $env = append $env (dict "name" "CRATEKEEPER_TOKEN_FILE" "value" "/run/cratekeeper/admin/token") }}
+      {{- $env := append $outgoing.env (dict "name" "CRATEKEEPER_TOKEN_FILE" "value" "/run/cratekeeper/admin/token") }}
       {{- include "cratekeeper.lastOfEach" (dict "env" (concat $env (default list .env))) | nindent 6 }}
     {{- with .envFrom }}
     envFrom:
@@ -58,7 +41,7 @@ containers:
       - name: admin
         mountPath: /run/cratekeeper/admin
         readOnly: true
-      {{- with .mounts }}
+      {{- with concat (default list .mounts) $outgoing.mounts }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
 volumes:
@@ -69,7 +52,7 @@ volumes:
       items:
         - key: {{ ternary "token" $values.admin.secretKey (or (not (empty .tokenSecret)) (empty $values.admin.existingSecret)) | quote }}
           path: token
-  {{- with .volumes }}
+  {{- with concat (default list .volumes) $outgoing.volumes }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
 {{- end -}}

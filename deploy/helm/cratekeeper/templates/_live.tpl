@@ -93,7 +93,7 @@ it shows which StatefulSets belong to other charts with the same parent. */}}
 {{- $size := dig "spec" "resources" "requests" "storage" "" $live -}}
 {{- $values := list -}}
 {{- if ne (include "cratekeeper.bytes" $size) (include "cratekeeper.bytes" $persistence.size) }}{{ $values = append $values "size" }}{{ end -}}
-{{- if ne (dig "spec" "storageClassName" "" $live) $persistence.storageClass }}{{ $values = append $values "storageClass" }}{{ end -}}
+{{- if ne (toJson $live.spec.storageClassName) (toJson $asked.spec.storageClassName) }}{{ $values = append $values "storageClass" }}{{ end -}}
 {{- if ne (toJson $live.spec.accessModes) (toJson $asked.spec.accessModes) }}{{ $values = append $values "accessModes" }}{{ end -}}
 {{- if ne (dig "metadata" "annotations" dict $live | toJson) (dig "metadata" "annotations" dict $asked | toJson) }}{{ $values = append $values "annotations" }}{{ end -}}
 {{- if $values -}}

@@ -4,11 +4,12 @@
 {{- default .Chart.Name .Values.nameOverride | trunc 40 | trimSuffix "-" -}}
 {{- end -}}
 
-{{/* Short enough for every suffix, an ordinal and the hash that a StatefulSet appends. Names of Services have no dots. */}}
+{{/* Short enough for every suffix, an ordinal and the hash that a StatefulSet appends. Names of Services have no dots, and unlike an alias in a parent
+chart, no capitals or underscores. The label of the name keeps them, because selectors cannot change. */}}
 {{- define "cratekeeper.fullname" -}}
 {{- $name := include "cratekeeper.name" . -}}
 {{- $default := ternary .Release.Name (printf "%s-%s" .Release.Name $name) (contains $name .Release.Name) -}}
-{{- default $default .Values.fullnameOverride | replace "." "-" | trunc 40 | trimSuffix "-" -}}
+{{- default $default .Values.fullnameOverride | lower | replace "." "-" | replace "_" "-" | trunc 40 | trimSuffix "-" -}}
 {{- end -}}
 
 {{- define "cratekeeper.headless" -}}
@@ -67,7 +68,7 @@
 
 {{/* Host names in addition to those of the registry, as JSON: that of documentation, which can begin with `*`. */}}
 {{- define "cratekeeper.docsHosts" -}}
-{{- $url := dig "docs" "url" "" .Values.config -}}
+{{- $url := ((.Values.config).docs).url -}}
 {{- ternary list (list (get (urlParse (default "" $url)) "hostname")) (empty $url) | toJson -}}
 {{- end -}}
 
@@ -79,7 +80,7 @@
 {{- if .Values.image.digest -}}
 {{- printf "%s@%s" .Values.image.repository .Values.image.digest -}}
 {{- else -}}
-{{- printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) -}}
+{{- printf "%s:%s" .Values.image.repository (include "cratekeeper.text" .Values.image.tag | default .Chart.AppVersion) -}}
 {{- end -}}
 {{- end -}}
 
@@ -105,10 +106,10 @@ labels:
   {{- $_ := set $own "app.kubernetes.io/managed-by" $root.Release.Service -}}
   {{- $_ := set $own "app.kubernetes.io/version" $root.Chart.AppVersion -}}
   {{- with .component }}{{ $_ := set $own "app.kubernetes.io/component" . }}{{ end -}}
-  {{- toYaml (mergeOverwrite (dict) $root.Values.commonLabels (default dict .labels) $labels $own) | nindent 2 }}
-{{- with mergeOverwrite (dict) $root.Values.commonAnnotations (default dict .annotations) }}
+  {{- include "cratekeeper.textMap" (list $root.Values.commonLabels .labels $labels $own) | nindent 2 }}
+{{- with include "cratekeeper.textMap" (list $root.Values.commonAnnotations .annotations) }}
 annotations:
-  {{- toYaml . | nindent 2 }}
+  {{- . | nindent 2 }}
 {{- end }}
 {{- end -}}
 

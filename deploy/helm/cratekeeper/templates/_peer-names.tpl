@@ -2,5 +2,5 @@
 {{- define "cratekeeper.peerNames" -}}
 {{- $headless := include "cratekeeper.headless" . -}}
 {{- $names := list (printf "*.%s" (include "cratekeeper.peerDomain" .)) (printf "*.%s.%s.svc" $headless .Release.Namespace) -}}
-{{- toJson (concat $names .Values.peerTls.extraDnsNames) -}}
+{{- toJson (concat $names (default list .Values.peerTls.extraDnsNames)) -}}
 {{- end -}}

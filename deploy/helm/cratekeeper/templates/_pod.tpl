@@ -26,7 +26,8 @@ cratekeeper/role: {{ .role }}
 {{- $env = append $env (dict "name" (printf "CRATEKEEPER_CLUSTER__%s" (upper .)) "valueFrom" (dict "configMapKeyRef" $key)) -}}
 {{- end -}}
 {{- $env = concat $env (include "cratekeeper.s3Env" $root | fromYamlArray) -}}
-{{- toYaml (include "cratekeeper.lastOfEach" (dict "env" (concat $env $root.Values.extraEnv)) | fromYamlArray) -}}
+{{- $env = concat $env (include "cratekeeper.outgoing" . | fromJson).env -}}
+{{- include "cratekeeper.lastOfEach" (dict "env" (concat $env (default list $root.Values.extraEnv))) -}}
 {{- end -}}
 
 {{- define "cratekeeper.s3Env" -}}
@@ -44,7 +45,10 @@ cratekeeper/role: {{ .role }}
 
 {{- define "cratekeeper.lastOfEach" -}}
 {{- $last := dict -}}
-{{- range .env }}{{ $_ := set $last .name . }}{{ end -}}
+{{- range deepCopy .env -}}
+{{- if hasKey . "value" }}{{ $_ := set . "value" (include "cratekeeper.text" .value) }}{{ end -}}
+{{- $_ := set $last .name . -}}
+{{- end -}}
 {{- $seen := dict -}}
 {{- $kept := list -}}
 {{- range .env -}}
@@ -62,7 +66,7 @@ cratekeeper/role: {{ .role }}
     secretName: {{ include "cratekeeper.s3Secret" . | quote }}
     defaultMode: 288
     items:
-      - key: {{ .Values.tarballs.s3.existingSecret | empty | ternary "secret-access-key" .Values.tarballs.s3.secretAccessKeyKey }}
+      - key: {{ .Values.tarballs.s3.existingSecret | empty | ternary "secret-access-key" .Values.tarballs.s3.secretAccessKeyKey | quote }}
         path: secret-access-key
 {{- end -}}
 
@@ -101,7 +105,7 @@ cratekeeper/role: {{ .role }}
     secretName: {{ . | quote }}
     defaultMode: 288
 {{- end }}
-{{- with include "cratekeeper.identityVolumes" $root | fromYamlArray }}
+{{- with concat (include "cratekeeper.identityVolumes" $root | fromYamlArray) (include "cratekeeper.outgoing" . | fromJson).volumes }}
 {{ toYaml . }}
 {{- end }}
 {{- if eq (include "cratekeeper.sharedDisk" $root) "yes" }}
@@ -153,7 +157,7 @@ cratekeeper/role: {{ .role }}
   mountPath: /run/cratekeeper/peer-tls
   readOnly: true
 {{- end }}
-{{- with include "cratekeeper.identityMounts" $root | fromYamlArray }}
+{{- with concat (include "cratekeeper.identityMounts" $root | fromYamlArray) (include "cratekeeper.outgoing" . | fromJson).mounts }}
 {{ toYaml . }}
 {{- end }}
 {{- if eq (include "cratekeeper.sharedDisk" $root) "yes" }}
@@ -175,7 +179,7 @@ httpGet:
   port: ops
 periodSeconds: {{ .times.periodSeconds }}
 timeoutSeconds: {{ .times.timeoutSeconds }}
-failureThreshold: {{ .times.failureThreshold }}
+failureThreshold: {{ toJson .times.failureThreshold }}
 {{- /* A process that hangs cannot drain, so the grace period of the pod would only delay its restart. */}}
 {{- if eq .path "/livez" }}
 terminationGracePeriodSeconds: 10
@@ -225,19 +229,6 @@ securityContext:
   {{- toYaml $values.securityContext | nindent 2 }}
 volumeMounts:
   {{- include "cratekeeper.mounts" . | nindent 2 }}
-{{- end -}}
-
-{{/* A value of readReplicas, or the voters' one where it is null. */}}
-{{- define "cratekeeper.placement" -}}
-{{- $values := .root.Values -}}
-{{- /* Some releases of Helm leave out values that are null. `get` would then return a string. */ -}}
-{{- $own := index $values.readReplicas .key -}}
-{{- $value := get $values .key -}}
-{{- if and (eq .role "reader") (not (kindIs "invalid" $own)) }}{{ $value = $own }}{{ end -}}
-{{- with $value -}}
-{{ $.key }}:
-  {{- toYaml . | nindent 2 }}
-{{- end -}}
 {{- end -}}
 
 {{- define "cratekeeper.affinity" -}}
@@ -290,33 +281,12 @@ topologySpreadConstraints:
 {{- end -}}
 {{- end -}}
 
-{{/* OpenShift gives each namespace its own IDs, and refuses pods with others. So the default IDs are left out there. */}}
-{{- define "cratekeeper.podSecurity" -}}
-{{- $context := deepCopy .Values.podSecurityContext -}}
-{{- if .Capabilities.APIVersions.Has "security.openshift.io/v1" -}}
-{{- range $key := list "runAsUser" "runAsGroup" "fsGroup" -}}
-{{- if eq (get $context $key | toString) "65532" }}{{ $_ := unset $context $key }}{{ end -}}
-{{- end -}}
-{{- end -}}
-{{- toYaml $context -}}
-{{- end -}}
-
 {{- define "cratekeeper.podSpec" -}}
 {{- $root := .root -}}
 {{- $values := .root.Values -}}
 serviceAccountName: {{ include "cratekeeper.serviceAccount" $root | quote }}
-automountServiceAccountToken: false
-enableServiceLinks: false
 terminationGracePeriodSeconds: {{ default (include "cratekeeper.graceSeconds" $root) $values.terminationGracePeriodSeconds }}
-securityContext:
-  {{- include "cratekeeper.podSecurity" $root | nindent 2 }}
-{{- with $values.imagePullSecrets }}
-imagePullSecrets:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- with $values.priorityClassName }}
-priorityClassName: {{ . | quote }}
-{{- end }}
+{{ include "cratekeeper.podSettings" . }}
 {{- with $values.initContainers }}
 initContainers:
   {{- toYaml . | nindent 2 }}
@@ -328,11 +298,6 @@ containers:
 {{- end }}
 volumes:
   {{- include "cratekeeper.volumes" . | nindent 2 }}
-{{- range $key := list "nodeSelector" "tolerations" }}
-{{- with include "cratekeeper.placement" (dict "root" $root "role" $.role "key" $key) }}
-{{ . }}
-{{- end }}
-{{- end }}
 {{- with include "cratekeeper.affinity" . }}
 {{ trim . }}
 {{- end }}
@@ -343,19 +308,14 @@ volumes:
 
 {{- define "cratekeeper.podTemplate" -}}
 {{- $values := .root.Values -}}
+{{- $config := include "cratekeeper.toml" (include "cratekeeper.stableConfig" .root | fromJson) -}}
+{{- $annotations := dict "cratekeeper/config" (printf "%s\n" (trim $config)) -}}
+{{- if and $values.tarballs.s3.accessKeyId (eq $values.tarballs.kind "s3") -}}
+{{- $credentials := printf "%s:%s" (include "cratekeeper.text" $values.tarballs.s3.accessKeyId) (include "cratekeeper.text" $values.tarballs.s3.secretAccessKey) -}}
+{{- $_ := set $annotations "checksum/s3" (sha256sum $credentials) -}}
+{{- end -}}
 metadata:
-  labels:
-    {{- $fixed := include "cratekeeper.roleLabels" . | fromYaml -}}
-    {{- toYaml (mergeOverwrite (dict) $values.commonLabels $values.podLabels $fixed) | nindent 4 }}
-  annotations:
-    cratekeeper/config: |
-      {{- include "cratekeeper.toml" (include "cratekeeper.stableConfig" .root | fromJson) | trim | nindent 6 }}
-    {{- if and $values.tarballs.s3.accessKeyId (eq $values.tarballs.kind "s3") }}
-    checksum/s3: {{ printf "%s:%s" $values.tarballs.s3.accessKeyId $values.tarballs.s3.secretAccessKey | sha256sum }}
-    {{- end }}
-    {{- with $values.podAnnotations }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  {{- include "cratekeeper.podMetadata" (dict "root" .root "labels" (include "cratekeeper.roleLabels" .) "annotations" $annotations) | nindent 2 }}
 spec:
   {{- include "cratekeeper.podSpec" . | nindent 2 }}
 {{- end -}}
@@ -373,18 +333,28 @@ volumeClaimTemplates:
       name: data
       labels:
         {{- include "cratekeeper.roleLabels" . | nindent 8 }}
-      {{- with $persistence.annotations }}
+      {{- with include "cratekeeper.textMap" (list $persistence.annotations) }}
       annotations:
-        {{- toYaml . | nindent 8 }}
+        {{- . | nindent 8 }}
       {{- end }}
     spec:
       accessModes:
         {{- toYaml $persistence.accessModes | nindent 8 }}
-      {{- with $persistence.storageClass }}
-      storageClassName: {{ . | quote }}
+      {{- if $persistence.storageClass }}
+      storageClassName: {{ include "cratekeeper.storageClass" . | quote }}
       {{- end }}
       volumeMode: Filesystem
       resources:
         requests:
           storage: {{ $persistence.size | quote }}
+{{- end -}}
+
+{{/* `-` means no class. Older charts used it as a name, which an existing StatefulSet must keep. */}}
+{{- define "cratekeeper.storageClass" -}}
+{{- if ne .root.Values.persistence.storageClass "-" -}}
+{{- .root.Values.persistence.storageClass -}}
+{{- else -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .root.Release.Namespace (include "cratekeeper.workloadName" .) -}}
+{{- range dig "spec" "volumeClaimTemplates" list $live }}{{ if eq (toString .spec.storageClassName) "-" }}-{{ end }}{{ end -}}
+{{- end -}}
 {{- end -}}

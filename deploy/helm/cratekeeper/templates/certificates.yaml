@@ -1,3 +1,12 @@
+{{- /* cert-manager has no unit for days. */ -}}
+{{- define "cratekeeper.lifetime" -}}
+{{- range $key, $time := pick . "duration" "renewBefore" }}
+{{- with $time }}
+{{ $key }}: {{ if hasSuffix "d" . }}{{ trimSuffix "d" . | atoi | mul 24 }}h{{ else }}{{ . }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end -}}
+{{- /* No `issuerRef` gets its default kind or group: before 1.19.1, cert-manager reissues a certificate when they are added. */ -}}
 {{- if eq .Values.peerTls.mode "certManager" }}
 {{- $own := empty .Values.peerTls.certManager.issuerRef }}
 {{- $issuer := .Values.peerTls.certManager.issuerRef }}
@@ -45,8 +54,7 @@ metadata:
   {{- include "cratekeeper.metadata" (dict "root" . "name" (include "cratekeeper.peerSecret" .) "component" "peers") | nindent 2 }}
 spec:
   secretName: {{ include "cratekeeper.peerSecret" . | quote }}
-  duration: {{ .Values.peerTls.certManager.duration }}
-  renewBefore: {{ .Values.peerTls.certManager.renewBefore }}
+  {{- include "cratekeeper.lifetime" .Values.peerTls.certManager | trim | nindent 2 }}
   privateKey:
     algorithm: ECDSA
     size: 256
@@ -70,8 +78,7 @@ metadata:
   {{- include "cratekeeper.metadata" (dict "root" . "name" (include "cratekeeper.tlsSecret" .) "component" "service") | nindent 2 }}
 spec:
   secretName: {{ include "cratekeeper.tlsSecret" . | quote }}
-  duration: {{ .Values.tls.certManager.duration }}
-  renewBefore: {{ .Values.tls.certManager.renewBefore }}
+  {{- include "cratekeeper.lifetime" .Values.tls.certManager | trim | nindent 2 }}
   privateKey:
     algorithm: ECDSA
     size: 256
@@ -88,7 +95,7 @@ spec:
     {{- $names = append $names (printf "%s.%s.svc.%s" (include "cratekeeper.readers" .) .Release.Namespace .Values.clusterDomain) }}
     {{- end }}
     {{- end }}
-    {{- concat $names .Values.tls.certManager.dnsNames | uniq | toYaml | nindent 4 }}
+    {{- concat $names (default list .Values.tls.certManager.dnsNames) | uniq | toYaml | nindent 4 }}
   issuerRef:
     {{- toYaml .Values.tls.certManager.issuerRef | nindent 4 }}
 {{- end }}

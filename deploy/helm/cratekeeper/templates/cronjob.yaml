@@ -3,8 +3,8 @@
 {{- $name := printf "%s-backup" (include "cratekeeper.fullname" $) -}}
 {{- $args := list "backup" "create" "--to" $.Values.backup.to "--config" "/etc/cratekeeper/cratekeeper.toml" -}}
 {{- if eq (toString $.Values.backup.packages) "false" }}{{ $args = append $args "--without-packages" }}{{ end -}}
-{{- $volumes := append $.Values.extraVolumes (dict "name" "config" "configMap" (dict "name" (include "cratekeeper.fullname" $))) -}}
-{{- $mounts := append $.Values.extraVolumeMounts (dict "name" "config" "mountPath" "/etc/cratekeeper" "readOnly" true) -}}
+{{- $volumes := append (default list $.Values.extraVolumes) (dict "name" "config" "configMap" (dict "name" (include "cratekeeper.fullname" $))) -}}
+{{- $mounts := append (default list $.Values.extraVolumeMounts) (dict "name" "config" "mountPath" "/etc/cratekeeper" "readOnly" true) -}}
 {{- /* For packages on their way from the nodes to a bucket. */ -}}
 {{- $volumes = append $volumes (dict "name" "tmp" "emptyDir" dict) -}}
 {{- $mounts = append $mounts (dict "name" "tmp" "mountPath" "/tmp") -}}
@@ -13,14 +13,8 @@
 {{- $volumes = concat $volumes (include "cratekeeper.s3Volume" $ | fromYamlArray) -}}
 {{- $mounts = append $mounts (dict "name" "s3" "mountPath" "/run/cratekeeper/s3" "readOnly" true) -}}
 {{- end -}}
-{{- with $.Values.test.caSecret -}}
-{{- $volumes = append $volumes (dict "name" "registry-ca" "secret" (dict "secretName" . "items" (list (dict "key" "ca.crt" "path" "ca.crt")))) -}}
-{{- $mounts = append $mounts (dict "name" "registry-ca" "mountPath" "/run/cratekeeper/registry-ca" "readOnly" true) -}}
-{{- /* Only for the registry: S3 may use another authority. */ -}}
-{{- $env = append $env (dict "name" "CRATEKEEPER_CA_FILE" "value" "/run/cratekeeper/registry-ca/ca.crt") -}}
-{{- end -}}
-{{- $env = concat $env $.Values.extraEnv -}}
-{{- $job := dict "root" $ "server" (ternary $.Values.test.server "" (not (empty $.Values.test.caSecret))) "component" "backup" "tokenSecret" .tokenSecret "args" $args "env" $env "envFrom" $.Values.extraEnvFrom "volumes" $volumes "mounts" $mounts "resources" .resources -}}
+{{- $env = concat $env (default list $.Values.extraEnv) -}}
+{{- $job := dict "root" $ "component" "backup" "tokenSecret" .tokenSecret "args" $args "env" $env "envFrom" $.Values.extraEnvFrom "volumes" $volumes "mounts" $mounts "resources" .resources -}}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -32,10 +26,10 @@ spec:
   successfulJobsHistoryLimit: {{ .historyLimit }}
   failedJobsHistoryLimit: {{ .historyLimit }}
   jobTemplate:
-    {{- with $.Values.commonLabels }}
+    {{- with include "cratekeeper.textMap" (list $.Values.commonLabels) }}
     metadata:
       labels:
-        {{- toYaml . | nindent 8 }}
+        {{- . | nindent 8 }}
     {{- end }}
     spec:
       backoffLimit: 2
@@ -43,8 +37,7 @@ spec:
       activeDeadlineSeconds: 3600
       template:
         metadata:
-          labels:
-            {{- include "cratekeeper.jobPodLabels" $job | nindent 12 }}
+          {{- include "cratekeeper.podMetadata" (dict "root" $ "labels" (include "cratekeeper.jobLabels" $job) "own" .) | nindent 10 }}
         spec:
           {{- include "cratekeeper.jobSpec" $job | nindent 10 }}
 {{- end }}

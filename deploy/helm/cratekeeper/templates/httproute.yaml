@@ -23,7 +23,10 @@ metadata:
   {{- include "cratekeeper.metadata" (dict "root" $ "name" $route.name "component" "service" "annotations" .annotations) | nindent 2 }}
 spec:
   parentRefs:
-    {{- toYaml .parentRefs | nindent 4 }}
+    {{- /* Both references contain the defaults that the API server adds. Otherwise, Argo CD would always report a difference. */}}
+    {{- range .parentRefs }}
+    {{- toYaml (list (mergeOverwrite (dict "group" "gateway.networking.k8s.io" "kind" "Gateway") .)) | nindent 4 }}
+    {{- end }}
   {{- with $route.hosts }}
   hostnames:
     {{- toYaml . | nindent 4 }}
@@ -36,8 +39,11 @@ spec:
             value: {{ toYaml . }}
         {{- end }}
       backendRefs:
-        - name: {{ include "cratekeeper.fullname" $ | quote }}
+        - group: ""
+          kind: Service
+          name: {{ include "cratekeeper.fullname" $ | quote }}
           port: {{ include "cratekeeper.servicePort" $ }}
+          weight: 1
       {{- with .timeouts }}
       {{- $times := dict }}
       {{- with default (include "cratekeeper.routeLimit" $) .request }}{{ $_ := set $times "request" . }}{{ end }}

@@ -1,6 +1,6 @@
 {{- with .Values.ingress -}}
 {{- if .enabled -}}
-{{- $annotations := mergeOverwrite (dict) $.Values.commonAnnotations (default dict .annotations) -}}
+{{- $annotations := mergeOverwrite (dict) (default dict $.Values.commonAnnotations) (default dict .annotations) -}}
 {{- with include "cratekeeper.traefikFailover" $ -}}
 {{- $key := "traefik.ingress.kubernetes.io/router.middlewares" -}}
 {{- $_ := set $annotations $key (list (get $annotations $key) . | compact | join ",") -}}

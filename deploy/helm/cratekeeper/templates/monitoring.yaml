@@ -12,7 +12,7 @@ spec:
       app.kubernetes.io/component: peers
   namespaceSelector:
     matchNames:
-      - {{ $.Release.Namespace }}
+      - {{ $.Release.Namespace | quote }}
   endpoints:
     - port: ops
       path: /metrics

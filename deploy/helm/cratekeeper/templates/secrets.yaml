@@ -19,7 +19,7 @@ metadata:
   {{- include "cratekeeper.metadata" (dict "root" $ "name" (include "cratekeeper.s3Secret" $) "component" "node") | nindent 2 }}
 type: Opaque
 data:
-  access-key-id: {{ .accessKeyId | b64enc }}
-  secret-access-key: {{ .secretAccessKey | b64enc }}
+  access-key-id: {{ include "cratekeeper.text" .accessKeyId | b64enc }}
+  secret-access-key: {{ include "cratekeeper.text" .secretAccessKey | b64enc }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- with .Values.service -}}
-{{- $annotations := mergeOverwrite (dict) $.Values.commonAnnotations (default dict .annotations) -}}
+{{- $annotations := mergeOverwrite (dict) (default dict $.Values.commonAnnotations) (default dict .annotations) -}}
 {{- with include "cratekeeper.traefikFailover" $ -}}
 {{- $annotations = merge $annotations (dict "traefik.ingress.kubernetes.io/service.serverstransport" .) -}}
 {{- end -}}

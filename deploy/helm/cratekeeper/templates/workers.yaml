@@ -3,7 +3,7 @@
 {{- if .image -}}
 {{- $job := dict "root" $ "component" $kind -}}
 {{- $name := printf "%s-%s" (include "cratekeeper.fullname" $) $kind -}}
-{{- $caSecret := $.Values.test.caSecret }}
+{{- $outgoing := include "cratekeeper.clientOutgoing" $job | fromJson }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -19,24 +19,10 @@ spec:
       {{- include "cratekeeper.jobLabels" $job | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "cratekeeper.jobPodLabels" $job | nindent 8 }}
+      {{- include "cratekeeper.podMetadata" (dict "root" $ "labels" (include "cratekeeper.jobLabels" $job) "own" .) | nindent 6 }}
     spec:
       # Without the ServiceAccount of the nodes, which can have access to the bucket.
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        {{- include "cratekeeper.podSecurity" $ | nindent 8 }}
-      {{- with $.Values.imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- range $key := list "nodeSelector" "tolerations" }}
-      {{- with get $.Values $key }}
-      {{ $key }}:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- end }}
+      {{- include "cratekeeper.podSettings" $job | nindent 6 }}
       containers:
         - name: {{ $kind }}
           image: {{ .image | quote }}
@@ -49,14 +35,9 @@ spec:
             {{- end }}
           workingDir: /tmp
           env:
-            - name: CRATEKEEPER_SERVER
-              value: {{ default (include "cratekeeper.askUrl" $) (ternary $.Values.test.server "" (not (empty $caSecret))) | quote }}
+            {{- toYaml $outgoing.env | nindent 12 }}
             - name: CRATEKEEPER_TOKEN_FILE
               value: /run/cratekeeper/{{ $kind }}/token
-            {{- if $caSecret }}
-            - name: CRATEKEEPER_CA_FILE
-              value: /run/cratekeeper/registry-ca/ca.crt
-            {{- end }}
             - name: HOME
               value: /tmp
             {{- if eq $kind "docs" }}
@@ -75,10 +56,8 @@ spec:
             - name: token
               mountPath: /run/cratekeeper/{{ $kind }}
               readOnly: true
-            {{- if $caSecret }}
-            - name: registry-ca
-              mountPath: /run/cratekeeper/registry-ca
-              readOnly: true
+            {{- with $outgoing.mounts }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
         - name: tmp
@@ -91,13 +70,8 @@ spec:
             items:
               - key: token
                 path: token
-        {{- with $caSecret }}
-        - name: registry-ca
-          secret:
-            secretName: {{ . | quote }}
-            items:
-              - key: ca.crt
-                path: ca.crt
+        {{- with $outgoing.volumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
 {{- if $.Values.networkPolicy.enabled }}
 ---

@@ -1,4 +1,5 @@
-//! Custom resources, with only those fields that the chart uses. Other fields are refused.
+//! Custom resources, with only those fields that the chart uses. Other fields are refused. Fields with a default in the API server are
+//! required, because Argo CD reports a difference without them.
 
 #![expect(
     dead_code,
@@ -116,8 +117,8 @@ pub(super) struct HttpRouteSpec {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct ParentRef {
-    group: Option<String>,
-    kind: Option<String>,
+    group: String,
+    kind: String,
     name: String,
     namespace: Option<String>,
     section_name: Option<String>,
@@ -161,6 +162,9 @@ enum PathMatchType {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct BackendRef {
+    group: String,
+    kind: String,
+    weight: u32,
     name: String,
     port: u16,
 }
