@@ -77,17 +77,17 @@ async fn an_update_with_a_refusing_proxy_stops_at_the_first_node() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_online_check_tests_the_key_and_writes_nothing() {
+async fn the_online_check_tests_the_key_and_claims_nothing() {
     let scratch = Scratch::new();
     let (nodes, s3) = setup(&scratch).await;
     let cluster = nodes.set("tarballs.prefix", "used").start_in(scratch).await;
     let check = |setting: &str| check_online(&cluster.nodes[0]).args(["--set", setting]);
 
     assert_snapshot!(check("tarballs.prefix=unclaimed").ok().await, @r"
-    tarballs: reads work; writes were not tested
+    tarballs: the bucket passes the self-test
     the configuration is valid
     ");
-    assert!(s3.data().join("used").exists() && !s3.data().join("unclaimed").exists());
+    assert!(s3.data().join("used").exists() && !s3.data().join("unclaimed/CLUSTER").exists());
 
     let variable = "CRATEKEEPER_TARBALLS__SECRET_ACCESS_KEY";
     let refused = check_online(&cluster.nodes[0]).env(variable, "mistyped").fails().await;

@@ -144,9 +144,8 @@ impl S3Server {
             endpoint: Some(self.endpoint()),
             path_style: true,
             credentials: Some((self.key_id(), self.secret())),
-            checksums: true,
             timeout: WAIT_TIMEOUT,
-            redirect: None,
+            ..S3Options::default()
         }
     }
 

@@ -25,7 +25,7 @@ pub use copies::CopySpace;
 pub use create::{CreateOptions, CreatedBackup, create};
 pub use metadata::{is_metadata_name, list_metadata};
 pub use packages::{RestoredPackages, restore_packages};
-pub use place::{PlaceSettings, S3Access, place};
+pub use place::{PlaceSettings, place};
 pub use restore::{Target, Until, order, target};
 pub use schedule::{BackupSettings, run_scheduled_backups};
 pub use source::{Source, packages_at, read_record};

@@ -1,12 +1,9 @@
 //! Location of a backup: `s3://bucket/prefix`, or a directory.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use cratekeeper_store::{RecordStore, S3Options};
-
-const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Does not implement `Debug`, because it contains secrets.
 #[derive(Clone)]
@@ -15,44 +12,8 @@ pub enum PlaceSettings {
     S3(Box<S3Options>),
 }
 
-/// How to connect to S3. Missing values come from the S3 client's environment.
-#[derive(Clone)]
-pub struct S3Access {
-    pub endpoint: Option<String>,
-    pub region: Option<String>,
-    pub path_style: bool,
-    pub credentials: Option<(String, String)>,
-    /// Whether to send checksum headers with uploads.
-    pub checksums: bool,
-}
-
-impl Default for S3Access {
-    fn default() -> S3Access {
-        S3Access {
-            endpoint: None,
-            region: None,
-            path_style: false,
-            credentials: None,
-            checksums: true,
-        }
-    }
-}
-
-impl S3Access {
-    /// Uses the same connection settings as a tarball store.
-    pub fn like(store: &S3Options) -> S3Access {
-        S3Access {
-            endpoint: store.endpoint.clone(),
-            region: store.region.clone(),
-            path_style: store.path_style,
-            credentials: store.credentials.clone(),
-            checksums: store.checksums,
-        }
-    }
-}
-
-/// Parses `s3://bucket/prefix` or a directory.
-pub fn place(text: &str, access: S3Access) -> anyhow::Result<PlaceSettings> {
+/// Parses `s3://bucket/prefix` or a directory. `access` provides all options except the location.
+pub fn place(text: &str, access: S3Options) -> anyhow::Result<PlaceSettings> {
     let Some(rest) = text.strip_prefix("s3://") else {
         ensure!(
             !text.is_empty() && !text.contains("://"),
@@ -65,13 +26,7 @@ pub fn place(text: &str, access: S3Access) -> anyhow::Result<PlaceSettings> {
     Ok(PlaceSettings::S3(Box::new(S3Options {
         bucket: bucket.to_owned(),
         prefix: prefix.trim_matches('/').to_owned(),
-        region: access.region,
-        endpoint: access.endpoint,
-        path_style: access.path_style,
-        credentials: access.credentials,
-        checksums: access.checksums,
-        timeout: TIMEOUT,
-        redirect: None,
+        ..access
     })))
 }
 
@@ -107,7 +62,7 @@ mod tests {
     #[test]
     fn backups_next_to_the_data_are_recognized() {
         let is_below = |text, directory: &str| {
-            let place = place(text, S3Access::default()).expect("a location");
+            let place = place(text, S3Options::default()).expect("a location");
             place.is_below(Path::new(directory))
         };
         let data = "/var/lib/cratekeeper";
@@ -118,7 +73,7 @@ mod tests {
 
     #[test]
     fn a_backup_location_is_a_bucket_or_a_directory() {
-        let described = |text| match place(text, S3Access::default()) {
+        let described = |text| match place(text, S3Options::default()) {
             Ok(PlaceSettings::Directory(path)) => format!("directory {}", path.display()),
             Ok(PlaceSettings::S3(options)) => {
                 format!("bucket {}, prefix `{}`", options.bucket, options.prefix)

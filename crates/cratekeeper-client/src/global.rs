@@ -37,7 +37,7 @@ pub struct Global {
         help_heading = REGISTRY
     )]
     token_file: Option<PathBuf>,
-    /// CA certificates to trust in addition to the system's (PEM), for a registry with a private CA.
+    /// CA certificates to trust in addition to the system's (PEM), for a registry or a bucket with a private CA.
     #[arg(
         long,
         global = true,
@@ -93,9 +93,14 @@ impl Global {
         if_set(self.token_file.as_deref())
     }
 
+    /// Returns the file of `--ca-file`.
+    pub fn ca_file(&self) -> Option<&Path> {
+        if_set(self.ca_file.as_deref())
+    }
+
     /// Returns the file of `--ca-file`, or else that of the login.
     pub(crate) fn ca_file_or(&self, login: Option<&StoredLogin>) -> Option<PathBuf> {
-        let passed = if_set(self.ca_file.as_deref()).map(Path::to_owned);
+        let passed = self.ca_file().map(Path::to_owned);
         passed.or_else(|| login?.ca_file.clone())
     }
 }

@@ -10,6 +10,7 @@ mod restore;
 use std::path::PathBuf;
 
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
+use cratekeeper_base::no_proxy_warning;
 use cratekeeper_client::{Global, Node, Output, UnusableVolume, VERSION, print};
 use cratekeeper_cluster::{Failure, needs_another_volume};
 use cratekeeper_services::tasks::keep_running;
@@ -76,7 +77,7 @@ async fn run(matches: ArgMatches, global: Global) -> anyhow::Result<()> {
         Command::Serve(arguments) => Box::pin(serve(arguments)).await,
         Command::Token(TokenCommand::Recover(arguments)) => recover::run(arguments, output).await,
         Command::Backup(command) => Box::pin(backup::run(command, &global)).await,
-        Command::Restore(arguments) => Box::pin(restore::run(arguments, output)).await,
+        Command::Restore(arguments) => Box::pin(restore::run(arguments, &global)).await,
         Command::Rebuild(arguments) => rebuild::run(arguments, output).await,
         Command::Config(command) => Box::pin(configuration::run(command, output)).await,
         Command::Metrics => {
@@ -101,7 +102,8 @@ async fn serve(arguments: ServeArguments) -> anyhow::Result<()> {
     settings.apply_memory_budget();
     let ignored = ignored_settings(environment());
     let about_path = path_warning(&settings.http.public_url);
-    for warning in ignored.into_iter().chain(relative_store(&config)).chain(about_path) {
+    let others = [relative_store(&config), about_path, no_proxy_warning()];
+    for warning in ignored.into_iter().chain(others.into_iter().flatten()) {
         tracing::warn!("{warning}");
     }
     let mut stop = serve::Stop::on_signals(serve::Handover::Lead)?;

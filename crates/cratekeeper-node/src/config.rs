@@ -25,4 +25,6 @@ pub(crate) use settings::{
     TarballSettings,
 };
 pub(crate) use show::{has_secrets, json, one_line, shared_hash, toml_text};
-pub(crate) use validate::{Stores, cluster_id, path_warning, relative_store, stores, validate};
+pub(crate) use validate::{
+    Stores, cluster_id, encryption, path_warning, relative_store, stores, validate,
+};

@@ -2,12 +2,18 @@
 
 pub(crate) mod client;
 #[cfg(not(feature = "simulation"))]
+mod credentials;
+mod encryption;
+#[cfg(not(feature = "simulation"))]
+mod environment;
+#[cfg(not(feature = "simulation"))]
 mod https;
 pub(crate) mod options;
 #[cfg(not(feature = "simulation"))]
 mod plain_http;
 pub(crate) mod remedies;
 mod replacing;
+mod resuming;
 #[cfg(feature = "simulation")]
 mod simulation;
 
@@ -27,10 +33,10 @@ use aws_sdk_s3::primitives::ByteStream;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
-use client::{base, configured, upload};
+use client::{configured, upload};
 use cratekeeper_domain::Checksum;
 use options::S3Options;
-use remedies::explain;
+use remedies::{Remedies, TimeoutHint};
 
 use crate::entry::{Entry, Stamp};
 use crate::error::{Cause, StoreError};
@@ -47,6 +53,7 @@ pub(crate) struct Bucket {
     pub(crate) checksums: bool,
     /// The server accepts an ETag in a condition only without its quotes.
     wants_bare_etags: Arc<AtomicBool>,
+    remedies: Arc<Remedies>,
 }
 
 /// Returns `None` if the answer is that there is no such object.
@@ -61,20 +68,26 @@ pub(crate) fn found(
 
 impl Bucket {
     pub(crate) async fn connect(options: &S3Options) -> Bucket {
-        Bucket::with(configured(base(options).await, options), options)
+        let timeout_hint = TimeoutHint::default();
+        #[cfg(feature = "simulation")]
+        let base = simulation::base(options);
+        #[cfg(not(feature = "simulation"))]
+        let base = Box::pin(environment::base(options, timeout_hint.clone())).await;
+        Bucket::with(configured(base, options), options, timeout_hint)
     }
 
-    pub(crate) fn with(client: Client, options: &S3Options) -> Bucket {
+    pub(crate) fn with(client: Client, options: &S3Options, timeout_hint: TimeoutHint) -> Bucket {
         let prefix = options.prefix.trim_matches('/');
         let slash = if prefix.is_empty() { "" } else { "/" };
         Bucket {
             client,
             name: options.bucket.clone(),
             prefix: format!("{prefix}{slash}"),
-            endpoint: options.endpoint.as_deref().map(Arc::from),
+            endpoint: options.endpoint_without_userinfo().map(Arc::from),
             timeout: options.timeout,
             checksums: options.checksums,
             wants_bare_etags: Arc::default(),
+            remedies: Arc::new(Remedies::new(options, timeout_hint)),
         }
     }
 
@@ -108,15 +121,18 @@ impl Bucket {
         validity: Duration,
     ) -> Result<String, StoreError> {
         let presigning = PresigningConfig::expires_in(validity).map_err(StoreError::unavailable)?;
-        let presigned =
-            self.request(name).presigned(presigning).await.map_err(StoreError::unavailable)?;
+        let presigned = self
+            .request(name)
+            .presigned(presigning)
+            .await
+            .map_err(|error| StoreError::Unavailable(self.explain(error)))?;
         Ok(presigned.uri().to_owned())
     }
 
     /// Returns the object with its body still to be read, or `None` if it does not exist.
     pub(crate) async fn open(&self, name: &str) -> Result<Option<GetObjectOutput>, Cause> {
         let found = found(self.request(name).send().await);
-        found.map_err(|error| explain(*error))
+        found.map_err(|error| self.explain(*error))
     }
 
     pub(crate) async fn get(&self, name: &str) -> Result<Option<Entry>, Cause> {
@@ -130,14 +146,14 @@ impl Bucket {
 
     pub(crate) async fn put(&self, name: &str, bytes: &Bytes) -> Result<(), Cause> {
         let sent = self.upload(name, self.put_of(bytes), bytes.len() as u64).await;
-        sent.map(drop).map_err(explain)
+        sent.map(drop).map_err(|error| self.explain_write(error))
     }
 
     pub(crate) async fn remove(&self, name: &str) -> Result<(), Cause> {
         let remove = self.client.delete_object().bucket(&self.name);
         match remove.key(self.key(name)).send().await {
             // Unlike S3, Google Cloud Storage reports that there was nothing to delete.
-            Err(error) if error.code() != Some("NoSuchKey") => Err(explain(error)),
+            Err(error) if error.code() != Some("NoSuchKey") => Err(self.explain(error)),
             _ => Ok(()),
         }
     }

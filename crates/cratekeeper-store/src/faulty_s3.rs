@@ -101,13 +101,11 @@ impl FaultyS3 {
         let options = S3Options {
             bucket: BUCKET.to_owned(),
             prefix: PREFIX.to_owned(),
-            region: None,
             endpoint: Some("http://s3.test".to_owned()),
             path_style: true,
-            credentials: None,
-            checksums: true,
             timeout: Duration::from_secs(4),
             redirect,
+            ..S3Options::default()
         };
         let connector = SharedHttpConnector::new(Wire(self.clone()));
         let base = Builder::new()
@@ -115,7 +113,7 @@ impl FaultyS3 {
             .region(Region::new("us-east-1"))
             .credentials_provider(Credentials::new("key", "secret", None, None, "tests"))
             .http_client(http_client_fn(move |_, _| connector.clone()));
-        let bucket = Bucket::with(configured(base, &options), &options);
+        let bucket = Bucket::with(configured(base, &options), &options, Arc::default());
         Store::S3(S3::new(bucket, redirect))
     }
 

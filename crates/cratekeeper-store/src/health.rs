@@ -87,6 +87,16 @@ impl Store {
         })
     }
 
+    /// Like [`Store::test_operations`], but for a process that is not a node. Needs no claim, and returns the first problem.
+    pub fn check_operations(&self) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            match self {
+                Store::Disk(_) => Ok(()),
+                Store::S3(s3) => s3.shared_self_test().await,
+            }
+        })
+    }
+
     /// Records a problem of this store for operators, or that it is resolved. Returns whether that is news.
     pub fn note(&self, trouble: StoreProblemKind, message: Option<String>) -> bool {
         self.condition().note(trouble, message)

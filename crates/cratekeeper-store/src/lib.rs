@@ -46,7 +46,7 @@ mod stored_file;
 mod suspects;
 mod verified;
 
-pub use bucket::options::S3Options;
+pub use bucket::options::{Encryption, S3Options, SettingSource};
 pub use cache::DiskCache;
 pub use condition::StoreProblemKind;
 pub use entry::{Entry, ListedEntry, Stamp};

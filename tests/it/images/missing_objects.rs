@@ -221,17 +221,7 @@ async fn restored_image(in_s3: bool) {
 
 /// Returns direct access to the store in this bucket.
 pub(crate) async fn bucket(s3: &S3Server) -> Store {
-    let opening = Store::s3(S3Options {
-        bucket: s3.bucket(),
-        prefix: String::new(),
-        region: Some(s3.region()),
-        endpoint: Some(s3.endpoint()),
-        path_style: true,
-        credentials: Some((s3.key_id(), s3.secret())),
-        checksums: true,
-        timeout: TIMEOUT,
-        redirect: None,
-    });
+    let opening = Store::s3(S3Options { timeout: TIMEOUT, ..s3.options("") });
     opening.await.expect("a client")
 }
 

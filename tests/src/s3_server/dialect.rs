@@ -14,6 +14,8 @@
 //! | `--versions` | each answer names a version of the object |
 //! | `--needs-length` | 411 for a POST without `Content-Length` |
 //! | `--strict-deletions` | 404 for the deletion of a missing object |
+//! | `--needs-kms-key` | 403 for a new object without the KMS key `company`, and 400 for other calls with encryption headers |
+//! | `--parts-need-kms-key` | parts and their completion need that key, too |
 //! | `--denies=OPERATION` | 403 for this operation, such as `UploadPart` |
 
 use std::collections::{HashMap, HashSet};
@@ -21,7 +23,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use http::header::{CONTENT_LENGTH, IF_MATCH};
-use http::{Method, StatusCode};
+use http::{HeaderMap, Method, StatusCode};
 use parking_lot::Mutex;
 use s3s::access::{S3Access, S3AccessContext};
 use s3s::dto::{DeleteObjectInput, GetObjectInput, PutObjectInput};
@@ -51,6 +53,22 @@ impl Dialect {
         self.options.iter().any(|it| it == option)
     }
 
+    fn check_encryption(&self, operation: &str, headers: &HeaderMap) -> S3Result<()> {
+        let is_needed = match operation {
+            "PutObject" | "CreateMultipartUpload" => true,
+            "UploadPart" | "CompleteMultipartUpload" => self.has("--parts-need-kms-key"),
+            _ => false,
+        };
+        let sent = ["x-amz-server-side-encryption", "x-amz-server-side-encryption-aws-kms-key-id"]
+            .map(|name| headers.get(name)?.to_str().ok());
+
+        match (is_needed, sent) {
+            (true, [Some("aws:kms"), Some("company")]) | (false, [None, None]) => Ok(()),
+            (true, _) => Err(s3_error!(AccessDenied)),
+            (false, _) => Err(s3_error!(InvalidArgument)),
+        }
+    }
+
     fn throttle(&self, key: &str) -> S3Result<()> {
         let Some(code) = self.options.iter().find_map(|it| it.strip_prefix("--throttles=")) else {
             return Ok(());
@@ -78,6 +96,9 @@ impl S3Access for Dialect {
         }
         if has_checksum && operation == "UploadPart" && self.has("--no-part-checksums") {
             return Err(s3_error!(NotImplemented));
+        }
+        if self.has("--needs-kms-key") {
+            self.check_encryption(operation, request.headers())?;
         }
         let lacks_length =
             request.method() == Method::POST && !request.headers().contains_key(CONTENT_LENGTH);

@@ -10,22 +10,24 @@ use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
 use cratekeeper_backup::{
-    Archive, CheckTarballs, CopySpace, CreateOptions, CreatedBackup, PlaceSettings, S3Access,
-    Source, VerifiedBackup, create, place, verify,
+    Archive, CheckTarballs, CopySpace, CreateOptions, CreatedBackup, PlaceSettings, Source,
+    VerifiedBackup, create, place, verify,
 };
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::BackupApi;
 use cratekeeper_cluster::{EntryId, StoppedNode, VolumeReport};
 use cratekeeper_domain::format_size;
 use cratekeeper_domain::words::{counted, plural};
-use cratekeeper_store::{RecordStore, Store};
+use cratekeeper_store::{RecordStore, S3Options, SettingSource, Store};
 use cratekeeper_wire::backup::Manifest;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{Global, Output, print};
-use crate::config::{InvalidConfiguration, Sources, Stores, load, stores};
+use crate::config::{
+    InvalidConfiguration, Sources, Stores, TarballSettings, encryption, load, stores,
+};
 use crate::serve::open_store;
 
 /// Assumed maximum interval between backups that are not made by the cluster itself.
@@ -58,6 +60,15 @@ pub(super) struct S3Arguments {
     /// Put the bucket in the path instead of the host name.
     #[arg(long)]
     path_style: bool,
+    /// Request this server-side encryption with each write: `AES256`, `aws:kms`, `aws:kms:dsse` or `none`.
+    #[arg(long, value_name = "ALGORITHM")]
+    encryption: Option<String>,
+    /// Encrypt with the KMS key that has this ID or ARN.
+    #[arg(long, value_name = "KEY")]
+    kms_key_id: Option<String>,
+    /// Send no checksum headers, for stores that reject them.
+    #[arg(long)]
+    no_checksums: bool,
 }
 
 #[derive(Debug, Args)]
@@ -116,14 +127,14 @@ pub(super) struct ShowArguments {
 pub(super) async fn run(command: BackupCommand, global: &Global) -> anyhow::Result<()> {
     match command {
         BackupCommand::Create(arguments) => create_one(arguments, global).await,
-        BackupCommand::Verify(arguments) => verify_one(arguments, global.output).await,
-        BackupCommand::Show(arguments) => show_one(arguments, global.output).await,
+        BackupCommand::Verify(arguments) => verify_one(arguments, global).await,
+        BackupCommand::Show(arguments) => show_one(arguments, global).await,
     }
 }
 
 async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Result<()> {
-    let stores = read_stores(arguments.config)?;
-    let record_store = open_place(&arguments.to, arguments.s3, stores.as_ref()).await?;
+    let stores = read_stores(arguments.config, global)?;
+    let record_store = open_place(&arguments.to, arguments.s3, stores.as_ref(), global).await?;
     let archive = Archive::find(&record_store).await?;
     let known = archive.as_ref().map_or(0, |archive| archive.manifest.last_sequence);
     let source = match &arguments.data_dir {
@@ -201,9 +212,9 @@ async fn open_stopped(directory: PathBuf, archive: Option<Archive>) -> anyhow::R
     Ok(node)
 }
 
-async fn verify_one(arguments: VerifyArguments, output: Output) -> anyhow::Result<()> {
-    let stores = read_stores(arguments.config)?;
-    let record_store = open_place(&arguments.place, arguments.s3, stores.as_ref()).await?;
+async fn verify_one(arguments: VerifyArguments, global: &Global) -> anyhow::Result<()> {
+    let stores = read_stores(arguments.config, global)?;
+    let record_store = open_place(&arguments.place, arguments.s3, stores.as_ref(), global).await?;
     let store: Option<Store> = match (&stores, arguments.tarballs) {
         (Some(stores), true) => Some(open_store(&stores.tarballs).await?),
         _ => None,
@@ -213,7 +224,7 @@ async fn verify_one(arguments: VerifyArguments, output: Output) -> anyhow::Resul
     let quick = arguments.quick;
     let verified = verify(&record_store, store.as_ref(), quick, &progress.at).await?;
     drop(progress);
-    match output {
+    match global.output {
         Output::Json => print::json(&verified_json(&verified)),
         Output::Text => verified_text(&verified),
     }
@@ -228,35 +239,56 @@ async fn verify_one(arguments: VerifyArguments, output: Output) -> anyhow::Resul
     must_be_complete(verified.tarballs.map_or(0, |it| it.missing.len()))
 }
 
-async fn show_one(arguments: ShowArguments, output: Output) -> anyhow::Result<()> {
-    let stores = read_stores(arguments.config)?;
-    let record_store = open_place(&arguments.place, arguments.s3, stores.as_ref()).await?;
+async fn show_one(arguments: ShowArguments, global: &Global) -> anyhow::Result<()> {
+    let stores = read_stores(arguments.config, global)?;
+    let record_store = open_place(&arguments.place, arguments.s3, stores.as_ref(), global).await?;
     let manifest = Archive::open(&record_store).await?.manifest;
-    match output {
+    match global.output {
         Output::Json => print::json(&serde_json::to_value(&manifest)?),
         Output::Text => show(&manifest),
     }
     Ok(())
 }
 
-fn read_stores(config: Option<PathBuf>) -> anyhow::Result<Option<Stores>> {
+fn read_stores(config: Option<PathBuf>, global: &Global) -> anyhow::Result<Option<Stores>> {
     if config.is_none() {
         return Ok(None);
     }
     let config = load(&Sources::new(config, Vec::new())).context(InvalidConfiguration)?;
-    Ok(Some(stores(&config).context(InvalidConfiguration)?))
+    let mut stores = stores(&config).context(InvalidConfiguration)?;
+    trust_ca_file(&mut stores.tarballs, global)?;
+    Ok(Some(stores))
+}
+
+/// Applies `--ca-file` to the blob storage.
+pub(super) fn trust_ca_file(tarballs: &mut TarballSettings, global: &Global) -> anyhow::Result<()> {
+    if let TarballSettings::S3(options) = tarballs {
+        options.ca_certificates = options.ca_certificates.with_file(global.ca_file())?;
+    }
+    Ok(())
 }
 
 /// Options of the command override `access`.
 pub(super) fn place_settings(
     text: &str,
     s3: S3Arguments,
-    access: S3Access,
+    access: S3Options,
+    global: &Global,
 ) -> anyhow::Result<PlaceSettings> {
-    let access = S3Access {
+    let ca_file = global.ca_file().filter(|_| text.starts_with("s3://"));
+    let access = S3Options {
         endpoint: s3.endpoint.or(access.endpoint),
         region: s3.region.or(access.region),
         path_style: s3.path_style || access.path_style,
+        ca_certificates: access.ca_certificates.with_file(ca_file)?,
+        encryption: encryption(
+            SettingSource::CommandLine,
+            s3.encryption.as_deref(),
+            s3.kms_key_id.as_deref(),
+            access.encryption.as_ref(),
+        )?,
+        checksums: access.checksums && !s3.no_checksums,
+        source: SettingSource::CommandLine,
         ..access
     };
     place(text, access)
@@ -266,9 +298,10 @@ async fn open_place(
     text: &str,
     s3: S3Arguments,
     stores: Option<&Stores>,
+    global: &Global,
 ) -> anyhow::Result<RecordStore> {
-    let access = stores.map_or_else(S3Access::default, |stores| stores.access.clone());
-    place_settings(text, s3, access)?.open().await
+    let access = stores.map_or_else(S3Options::default, |stores| stores.access.clone());
+    place_settings(text, s3, access, global)?.open().await
 }
 
 /// A progress bar, shown only on a terminal. It disappears when it is dropped.

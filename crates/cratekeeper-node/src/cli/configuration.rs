@@ -4,7 +4,8 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
 use clap::{Args, Subcommand};
-use cratekeeper_base::with_causes;
+use cratekeeper_backup::{Archive, PlaceSettings};
+use cratekeeper_base::{no_proxy_warning, with_causes};
 use cratekeeper_cluster::certificates::CertificateFacts;
 use cratekeeper_cluster::check_peer_certificate;
 use cratekeeper_domain::Format;
@@ -44,8 +45,8 @@ pub(super) enum ConfigCommand {
 pub(super) struct CheckArguments {
     #[command(flatten)]
     configuration: ConfigurationArguments,
-    /// Also check whether the bucket, upstreams, the sign-in provider, issuers and the old registry answer, and read the advisories. Without this
-    /// option, no requests are sent.
+    /// Also test the buckets, upstreams, the sign-in provider, issuers and the old registry, and read the advisories. In buckets, this overwrites
+    /// small objects in `nodes/self-test/`. Without this option, no requests are sent.
     #[arg(long)]
     online: bool,
 }
@@ -116,7 +117,12 @@ async fn check(arguments: CheckArguments, output: Output) -> anyhow::Result<()> 
     let mut report = Report { warnings: warnings(&config, &settings), ..Report::default() };
     certificates(&settings, &mut report)?;
     if arguments.online {
-        bucket(&settings, &mut report).await;
+        // Backups inherit the bucket's settings, so they would repeat its problem.
+        if let Err(error) = Box::pin(bucket(&settings, &mut report)).await {
+            report.problems.push(format!("tarballs: {error:#}"));
+        } else if let Err(error) = Box::pin(backup_bucket(&settings, &mut report)).await {
+            report.problems.push(format!("backup.to: {error:#}"));
+        }
         upstreams(&settings, &mut report).await;
         advisories(&settings, &mut report).await;
         osv(&settings, &mut report).await;
@@ -143,6 +149,7 @@ async fn check(arguments: CheckArguments, output: Output) -> anyhow::Result<()> 
 fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
     let mut warnings = ignored_settings(environment());
     warnings.extend(relative_store(config));
+    warnings.extend(no_proxy_warning());
     warnings.extend(path_warning(&settings.http.public_url));
     if !sign_in_is_secure(&settings.http.public_url) {
         warnings.push("http.public_url is not HTTPS. Others on the network can read the tokens with which people sign in".to_owned());
@@ -224,20 +231,32 @@ fn certificates(settings: &Settings, report: &mut Report) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// Only reads the claim, which may be missing. Skips a directory, because opening it would create it.
-async fn bucket(settings: &Settings, report: &mut Report) {
+/// Runs the self-test without claiming the bucket. Skips a directory, because opening it would create it.
+async fn bucket(settings: &Settings, report: &mut Report) -> anyhow::Result<()> {
     if !matches!(settings.tarballs, TarballSettings::S3(_)) {
-        return;
+        return Ok(());
     }
-    let claim =
-        async { anyhow::Ok(open_store(&settings.tarballs).await?.claimed_by().await?) }.await;
-    if matches!(claim, Ok(None)) {
+
+    let store = open_store(&settings.tarballs).await?;
+    if store.claimed_by().await?.is_none() {
         report.warnings.push("no cluster uses this bucket yet. If yours already runs, check tarballs.bucket and tarballs.prefix".to_owned());
     }
-    match claim {
-        Ok(_) => report.details.push("tarballs: reads work; writes were not tested".to_owned()),
-        Err(error) => report.problems.push(format!("tarballs: {error:#}")),
-    }
+    store.check_operations().await.map_err(anyhow::Error::msg)?;
+    report.details.push("tarballs: the bucket passes the self-test".to_owned());
+    Ok(())
+}
+
+/// Reads the manifest, which may be missing, and writes an object that is no part of a backup.
+async fn backup_bucket(settings: &Settings, report: &mut Report) -> anyhow::Result<()> {
+    let Some(place @ PlaceSettings::S3(_)) = settings.backup.as_ref().map(|it| &it.to) else {
+        return Ok(());
+    };
+
+    let record_store = place.open().await?;
+    Archive::find(&record_store).await?;
+    record_store.check_writes().await.map_err(anyhow::Error::msg)?;
+    report.details.push("backup.to: reads and writes work".to_owned());
+    Ok(())
 }
 
 /// Reads the `config.json` of each upstream.

@@ -17,8 +17,8 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::backup::{Progress, S3Arguments, place_settings};
-use super::{ConfigurationArguments, Output, configuration, print};
+use super::backup::{Progress, S3Arguments, place_settings, trust_ca_file};
+use super::{ConfigurationArguments, Global, Output, configuration, print};
 use crate::config::{Settings, relative_store, stores};
 use crate::secret_file::write_secret;
 use crate::serve::{self, StorePlace, TakeOver};
@@ -46,8 +46,9 @@ pub(super) struct RestoreArguments {
     configuration: ConfigurationArguments,
 }
 
-pub(super) async fn run(arguments: RestoreArguments, output: Output) -> anyhow::Result<()> {
-    let (config, settings) = configuration::read(arguments.configuration)?;
+pub(super) async fn run(arguments: RestoreArguments, global: &Global) -> anyhow::Result<()> {
+    let (config, mut settings) = configuration::read(arguments.configuration)?;
+    trust_ca_file(&mut settings.tarballs, global)?;
     let observed = crate::observe::install(&config, &settings)?;
     settings.apply_memory_budget();
     if let Some(warning) = relative_store(&config) {
@@ -59,7 +60,7 @@ pub(super) async fn run(arguments: RestoreArguments, output: Output) -> anyhow::
         (None, None) => Until::End,
     };
     let access = stores(&config)?.access;
-    let place = place_settings(&arguments.from, arguments.s3, access)?;
+    let place = place_settings(&arguments.from, arguments.s3, access, global)?;
     let archive = Archive::open(&place.open().await?).await?;
     let target = target(&archive, until).await?;
     let progress = Progress::show("restoring", 0, target.sequence)?;
@@ -100,7 +101,7 @@ pub(super) async fn run(arguments: RestoreArguments, output: Output) -> anyhow::
     for problem in done.packages.problems() {
         print::note(format!("warning: {problem}"));
     }
-    match output {
+    match global.output {
         Output::Json => print::json(&done.json()),
         Output::Text => done.text(&settings.data_dir, &store.describe()),
     }

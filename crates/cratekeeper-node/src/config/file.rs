@@ -304,6 +304,11 @@ pub(super) struct Tarballs {
     pub(super) secret_access_key: Option<Secret>,
     /// File that contains the secret access key.
     pub(super) secret_access_key_file: Option<String>,
+    /// Server-side encryption that each write requests: `AES256`, `aws:kms` or `aws:kms:dsse`. Set it if a policy denies writes without
+    /// that header. Default: the bucket's own encryption.
+    pub(super) encryption: Option<String>,
+    /// ID or ARN of the key for `aws:kms` and `aws:kms:dsse`, spelled as the policy expects it. Default: the store's default KMS key.
+    pub(super) kms_key_id: Option<String>,
     /// Whether uploads to S3 have checksums in their headers, so that the store can verify them. Some S3-compatible stores reject
     /// these headers. Nodes verify every download in any case.
     pub(super) checksums: bool,
@@ -312,6 +317,7 @@ pub(super) struct Tarballs {
     pub(super) timeout_seconds: u64,
     /// Answer downloads with a signed URL that is valid for this many seconds. The URL contains `endpoint`, so clients must reach the
     /// store there, too. An internal address such as `http://minio:9000` does not work. Without this key, the node streams the bytes.
+    /// A URL also expires with temporary credentials, which can be after five minutes.
     pub(super) redirect_seconds: Option<u64>,
 }
 
@@ -328,6 +334,8 @@ impl Default for Tarballs {
             access_key_id: None,
             secret_access_key: None,
             secret_access_key_file: None,
+            encryption: None,
+            kms_key_id: None,
             checksums: true,
             timeout_seconds: 10,
             redirect_seconds: None,
@@ -368,6 +376,10 @@ pub(super) struct Backup {
     pub(super) secret_access_key: Option<Secret>,
     /// File that contains the secret access key.
     pub(super) secret_access_key_file: Option<String>,
+    /// Server-side encryption that each write requests, or `none`. Default: `tarballs.encryption`.
+    pub(super) encryption: Option<String>,
+    /// ID or ARN of the KMS key. Default: `tarballs.kms_key_id`.
+    pub(super) kms_key_id: Option<String>,
 }
 
 impl Default for Backup {
@@ -382,6 +394,8 @@ impl Default for Backup {
             access_key_id: None,
             secret_access_key: None,
             secret_access_key_file: None,
+            encryption: None,
+            kms_key_id: None,
         }
     }
 }

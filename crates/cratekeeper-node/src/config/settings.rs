@@ -121,7 +121,7 @@ pub(crate) enum StartSettings {
 
 pub(crate) enum TarballSettings {
     Disk(PathBuf),
-    S3(S3Options),
+    S3(Box<S3Options>),
 }
 
 /// The disk cache, which only a store in a bucket has.

@@ -25,7 +25,7 @@ use anyhow::{Error, anyhow};
 pub(crate) use backup::{Stores, stores};
 pub(crate) use cluster::cluster_id;
 pub(crate) use images::path_warning;
-pub(crate) use tarballs::relative_store;
+pub(crate) use tarballs::{encryption, relative_store};
 pub(super) use upstream::upstream;
 use values::address;
 
@@ -58,7 +58,7 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
     let peer_listen = address("peer.listen", &config.peer.listen)?;
     let name = config.node.name.clone().unwrap_or_else(|| host.clone());
     let role = node::role(&config.node)?;
-    let tarballs = tarballs::settings(&config.tarballs)?;
+    let tarballs = tarballs::settings(config)?;
     let http = http::settings(config, &data_dir)?;
     let backup = backup::settings(config, &tarballs)?;
     Ok(Settings {

@@ -77,7 +77,7 @@ fn known_advisories(settings: &Settings, cluster: &Cluster, store: &Store) -> Os
 pub(crate) async fn open_store(settings: &TarballSettings) -> anyhow::Result<Store> {
     let store = match settings {
         TarballSettings::Disk(directory) => Ok(Store::disk(directory.clone()).await),
-        TarballSettings::S3(options) => Store::s3(options.clone()).await,
+        TarballSettings::S3(options) => Store::s3(options.as_ref().clone()).await,
     };
     store.context("open the blob storage")
 }

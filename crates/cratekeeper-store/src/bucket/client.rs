@@ -1,18 +1,8 @@
-//! The S3 client for any compatible store: region, credentials, connections and timeouts.
+//! The S3 client for any compatible store: retries, timeouts and headers.
 
 use std::time::Duration;
 
-#[cfg(not(feature = "simulation"))]
-use aws_config::environment::EnvironmentVariableRegionProvider;
-#[cfg(not(feature = "simulation"))]
-use aws_config::meta::region::RegionProviderChain;
-#[cfg(not(feature = "simulation"))]
-use aws_config::profile::ProfileFileRegionProvider;
-#[cfg(not(feature = "simulation"))]
-use aws_config::{BehaviorVersion, Region};
 use aws_sdk_s3::Client;
-#[cfg(not(feature = "simulation"))]
-use aws_sdk_s3::config::Credentials;
 use aws_sdk_s3::config::retry::{ClassifyRetry, RetryAction, RetryConfig};
 use aws_sdk_s3::config::timeout::TimeoutConfig;
 use aws_sdk_s3::config::{
@@ -22,9 +12,8 @@ use aws_smithy_runtime_api::client::interceptors::context::InterceptorContext;
 use aws_smithy_runtime_api::client::retries::classifiers::RetryClassifierPriority;
 use aws_smithy_types::retry::ErrorKind;
 
+use super::encryption::request_encryption;
 use super::options::S3Options;
-#[cfg(not(feature = "simulation"))]
-use super::{https, plain_http};
 
 const ATTEMPTS: u32 = 3;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -71,47 +60,16 @@ pub(crate) fn configured(base: Builder, options: &S3Options) -> Client {
         .request_checksum_calculation(RequestChecksumCalculation::WhenRequired)
         // We verify what we read. The SDK would do it a second time, and report corrupt data as a broken connection.
         .response_checksum_validation(ResponseChecksumValidation::WhenRequired);
-    if let Some(endpoint) = &options.endpoint {
+    if let Some(endpoint) = options.endpoint_without_userinfo() {
         builder = builder.endpoint_url(endpoint);
+    }
+    if let Some(encryption) = &options.encryption {
+        builder = request_encryption(builder, encryption);
     }
     Client::from_conf(builder.build())
 }
 
-#[cfg(feature = "simulation")]
-pub(crate) async fn base(options: &S3Options) -> Builder {
-    super::simulation::base(options)
-}
-
-/// Sets the region, credentials and connections.
-#[cfg(not(feature = "simulation"))]
-pub(crate) async fn base(options: &S3Options) -> Builder {
-    let mut loader = aws_config::defaults(BehaviorVersion::latest());
-    if options.region.is_some() || options.endpoint.is_some() {
-        loader = loader.region(region(options.region.clone()));
-    }
-    if let Some((key_id, secret)) = &options.credentials {
-        let credentials = Credentials::new(key_id, secret, None, None, "configuration");
-        loader = loader.credentials_provider(credentials);
-    }
-    let base = Builder::from(&loader.load().await);
-    let endpoint = options.endpoint.as_deref().unwrap_or_default();
-    if endpoint.starts_with("http://") {
-        base.http_client(plain_http::http_client(connect_timeout(options.timeout)))
-    } else {
-        base.http_client(https::http_client(connect_timeout(options.timeout)))
-    }
-}
-
-/// Looks for the region in the same order as the SDK, but without AWS's metadata service, which does not exist for other stores.
-#[cfg(not(feature = "simulation"))]
-fn region(configured: Option<String>) -> RegionProviderChain {
-    RegionProviderChain::first_try(configured.map(Region::new))
-        .or_else(EnvironmentVariableRegionProvider::new())
-        .or_else(ProfileFileRegionProvider::new())
-        .or_else(Region::new("us-east-1"))
-}
-
-fn connect_timeout(timeout: Duration) -> Duration {
+pub(super) fn connect_timeout(timeout: Duration) -> Duration {
     CONNECT_TIMEOUT.min(timeout / 2)
 }
 

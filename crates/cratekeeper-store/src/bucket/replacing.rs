@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::Bucket;
 use super::client::{THROTTLING_PAUSE, ThrottlingPolicy, upload};
-use super::remedies::{explain, is_refusal};
+use super::remedies::is_refusal;
 use crate::entry::{Entry, Stamp};
 use crate::error::Cause;
 
@@ -63,7 +63,7 @@ impl Bucket {
                 (Some(429), _) => sleep(THROTTLING_PAUSE).await,
                 // Another write or a deletion was in progress.
                 (Some(409), _) | (_, Some("NoSuchKey")) => {}
-                _ => return Err(explain(error)),
+                _ => return Err(self.explain_write(error)),
             }
 
             let found = self.get(name).await?;
@@ -72,7 +72,7 @@ impl Bucket {
                 return Ok(found.filter(|entry| entry.bytes == *bytes).map(|entry| entry.stamp));
             }
             if attempts == ATTEMPTS_MAX {
-                return Err(explain(error));
+                return Err(self.explain_write(error));
             }
             attempts += 1;
         }
@@ -133,7 +133,7 @@ impl Bucket {
                 Ok(stamp.is_none())
             }
             Err(error) if is_refusal(&error) => Ok(false),
-            Err(error) => Err(explain(error)),
+            Err(error) => Err(self.explain(error)),
         }
     }
 }

@@ -6,7 +6,6 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::bucket::Bucket;
-use crate::bucket::remedies::explain;
 use crate::entry::ListedEntry;
 use crate::error::Cause;
 use crate::layout::LISTED_MAX;
@@ -59,7 +58,7 @@ pub(super) async fn keys(bucket: &Bucket, after: &str) -> Result<Vec<ListedEntry
     let prefix = bucket.key("");
     let list = bucket.client.list_objects_v2().bucket(&bucket.name);
     let request = list.prefix(&prefix).start_after(bucket.key(after));
-    let mut page = request.clone().send().await.map_err(explain)?;
+    let mut page = request.clone().send().await.map_err(|error| bucket.explain(error))?;
     // A page can be empty before the end, for example after many deletions.
     let mut token = None;
     while page.contents().is_empty()
@@ -67,8 +66,12 @@ pub(super) async fn keys(bucket: &Bucket, after: &str) -> Result<Vec<ListedEntry
         && page.next_continuation_token != token
     {
         token = page.next_continuation_token;
-        page =
-            request.clone().set_continuation_token(token.clone()).send().await.map_err(explain)?;
+        page = request
+            .clone()
+            .set_continuation_token(token.clone())
+            .send()
+            .await
+            .map_err(|error| bucket.explain(error))?;
     }
 
     // A server that ignores `start-after` must cause neither an endless loop nor an incomplete list.

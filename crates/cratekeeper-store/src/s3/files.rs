@@ -12,11 +12,9 @@ use base64::prelude::BASE64_STANDARD;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::Checksum;
 use futures::TryStreamExt;
-use futures::stream::unfold;
 
 use super::sizes::length;
 use super::{S3, body_of};
-use crate::bucket::remedies::explain;
 use crate::error::{StoreError, StoreResult};
 use crate::record_store::{Place, RecordStore};
 use crate::source::Source;
@@ -43,7 +41,7 @@ impl S3 {
             Ok(_) => {}
             // The server responds, so an upload may succeed even if the key's policy does not allow HEAD.
             Err(SdkError::ServiceError(refused)) if refused.raw().status().is_client_error() => {}
-            Err(error) => return Err(StoreError::Unavailable(explain(error))),
+            Err(error) => return Err(StoreError::Unavailable(self.bucket.explain(error))),
         }
         let put = self
             .bucket
@@ -58,7 +56,7 @@ impl S3 {
             put.metadata(SHA256, checksum.to_string())
         };
         let stored = self.bucket.upload(&name, request, bytes).await;
-        stored.map_err(|error| StoreError::Unavailable(explain(error)))?;
+        stored.map_err(|error| StoreError::Unavailable(self.bucket.explain_write(error)))?;
         self.unreadable.remove(checksum);
         Ok(())
     }
@@ -86,8 +84,7 @@ impl S3 {
         if bytes == 0 && checksum != Checksum::of(b"") {
             return Err(StoreError::Corrupt(checksum.into()));
         }
-        let chunks =
-            unfold(found.body, async |mut body| body.next().await.map(|chunk| (chunk, body)));
+        let chunks = self.bucket.resumable_body(name(&checksum), 0..bytes, found);
         let stream = verified::stream(checksum.into(), checksum, &self.proven, chunks);
         Ok((bytes, Box::pin(stream.inspect_err(move |_| failed()))))
     }

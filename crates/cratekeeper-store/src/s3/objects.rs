@@ -12,11 +12,11 @@ use cratekeeper_base::with_causes;
 use cratekeeper_domain::ObjectId;
 use cratekeeper_faults::system_time;
 use futures::StreamExt;
-use futures::stream::{BoxStream, empty, unfold};
+use futures::stream::{BoxStream, empty};
 
 use super::S3;
 use crate::bucket::found;
-use crate::bucket::remedies::{explain, is_refusal};
+use crate::bucket::remedies::is_refusal;
 use crate::error::{StoreError, StoreResult};
 use crate::layout::{LISTED_MAX, name_of};
 
@@ -41,17 +41,15 @@ impl S3 {
             Err(error) if error.code() == Some("InvalidRange") => {
                 return Err(StoreError::Corrupt((*object).into()));
             }
-            answer => answer.map_err(|error| StoreError::Unavailable(explain(*error)))?,
+            answer => {
+                answer.map_err(|error| StoreError::Unavailable(self.objects.explain(*error)))?
+            }
         };
         let answer = existing.ok_or(StoreError::Absent((*object).into()))?;
         if answer.content_length.map(i64::cast_unsigned) != Some(bytes) {
             return Err(StoreError::Corrupt((*object).into()));
         }
-        let chunks = unfold(answer.body, async |mut body| {
-            let chunk = body.next().await?;
-            Some((chunk.map_err(io::Error::other), body))
-        });
-        Ok(chunks.boxed())
+        Ok(self.objects.resumable_body(name_of(object), range, answer))
     }
 
     pub(crate) async fn object_bytes(&self, object: &ObjectId) -> StoreResult<Option<u64>> {
@@ -77,7 +75,7 @@ impl S3 {
                 .set_start_after(after.clone())
                 .send()
                 .await
-                .map_err(|error| StoreError::Unavailable(explain(error)))?;
+                .map_err(|error| StoreError::Unavailable(self.objects.explain(error)))?;
             // A server that ignores `start-after` must not cause an endless loop.
             let all = page.contents().iter().filter_map(|listed| listed.key());
             let mut keys = all.filter(|key| after.as_deref().is_none_or(|after| *key > after));
@@ -113,12 +111,14 @@ impl S3 {
             let page = match list.set_upload_id_marker(markers.1.clone()).send().await {
                 Err(error) if is_refusal(&error) => {
                     tracing::warn!(
-                        cause = with_causes(&*explain(error)),
+                        cause = with_causes(&*self.objects.explain(error)),
                         "cannot list unfinished uploads to the tarball store; configure a lifecycle rule that ends them after a day"
                     );
                     return Ok(());
                 }
-                page => page.map_err(|error| StoreError::Unavailable(explain(error)))?,
+                page => {
+                    page.map_err(|error| StoreError::Unavailable(self.objects.explain(error)))?
+                }
             };
             for upload in page.uploads() {
                 // Some servers ignore the prefix.
@@ -140,9 +140,11 @@ impl S3 {
     /// Ends an old upload. If the server refuses that, it ends it itself, or has done so already.
     async fn end_upload(&self, object: &ObjectId, id: &str) -> StoreResult<()> {
         match self.abort(&name_of(object), id).await {
-            Err(error) if !is_refusal(&error) => Err(StoreError::Unavailable(explain(error))),
+            Err(error) if !is_refusal(&error) => {
+                Err(StoreError::Unavailable(self.objects.explain(error)))
+            }
             Err(error) => {
-                let cause = with_causes(&*explain(error));
+                let cause = with_causes(&*self.objects.explain(error));
                 tracing::warn!(%object, cause, "cannot end an old upload");
                 Ok(())
             }

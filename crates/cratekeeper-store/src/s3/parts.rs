@@ -4,6 +4,7 @@ use std::mem;
 use std::path::{Path, PathBuf};
 
 use aws_sdk_s3::config::Builder;
+use aws_sdk_s3::error::ProvideErrorMetadata;
 use aws_sdk_s3::types::{CompletedMultipartUpload, CompletedPart};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -15,7 +16,6 @@ use tokio::task::JoinSet;
 
 use super::{S3, S3Error, body_of};
 use crate::bucket::client::part as timeouts;
-use crate::bucket::remedies::explain;
 use crate::error::{StoreError, StoreResult};
 use crate::incoming::{Content, Draft};
 use crate::layout::name_of;
@@ -92,7 +92,10 @@ impl Upload {
             .set_content_md5(checksum)
             .set_content_length(i64::try_from(self.bytes).ok());
         let stored = objects.upload(&self.name, put.body(body), self.bytes);
-        stored.await.map(drop).map_err(|error| StoreError::Unavailable(explain(error)))
+        stored
+            .await
+            .map(drop)
+            .map_err(|error| StoreError::Unavailable(objects.explain_write(error)))
     }
 
     async fn send_part(&mut self) -> StoreResult<()> {
@@ -171,7 +174,10 @@ impl Parts {
             .customize()
             // Google Cloud Storage requires a length even without a body.
             .mutate_request(|request| drop(request.headers_mut().insert("content-length", "0")));
-        let begun = begin.send().await.map_err(|error| StoreError::Unavailable(explain(error)))?;
+        let begun = begin
+            .send()
+            .await
+            .map_err(|error| StoreError::Unavailable(s3.objects.explain_write(error)))?;
         let unnamed = || StoreError::unavailable(S3Error::NoUpload(key));
         Ok(Parts {
             id: begun.upload_id.ok_or_else(unnamed)?,
@@ -218,8 +224,10 @@ impl Parts {
         if let Err(error) = complete.send().await {
             // If an answer was lost, the next attempt finds no upload. But then the object exists.
             let size = self.s3.size_of(&objects.key(&self.name)).await;
-            if !matches!(size, Ok(Some(size)) if size == bytes) {
-                return Err(StoreError::Unavailable(explain(error)));
+            if error.code() == Some("AccessDenied")
+                || !matches!(size, Ok(Some(size)) if size == bytes)
+            {
+                return Err(StoreError::Unavailable(objects.explain_write(error)));
             }
         }
         self.completed = true;
@@ -248,7 +256,7 @@ async fn send_part(
         .config_override(Builder::new().timeout_config(timeouts))
         .send()
         .await
-        .map_err(|error| StoreError::Unavailable(explain(error)))?;
+        .map_err(|error| StoreError::Unavailable(s3.objects.explain_write(error)))?;
     let completed = CompletedPart::builder().set_e_tag(sent.e_tag);
     Ok(completed.part_number(number).build())
 }
@@ -264,7 +272,7 @@ impl Drop for Parts {
             // A part that arrives afterwards would stay.
             sending.shutdown().await;
             if let Err(error) = s3.abort(&name, &id).await {
-                let cause = with_causes(&*explain(error));
+                let cause = with_causes(&*s3.objects.explain(error));
                 tracing::info!(name, cause, "cannot end an upload now; the sweep will do it");
             }
         });

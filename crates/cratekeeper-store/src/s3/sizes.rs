@@ -5,7 +5,6 @@ use aws_sdk_s3::operation::head_object::{HeadObjectError, HeadObjectOutput};
 use aws_sdk_s3::types::ChecksumMode;
 
 use super::{S3, S3Error};
-use crate::bucket::remedies::explain;
 use crate::error::{StoreError, StoreResult};
 
 impl S3 {
@@ -17,7 +16,7 @@ impl S3 {
                 self.check().await?;
                 Ok(None)
             }
-            Err(error) => Err(StoreError::Unavailable(explain(error))),
+            Err(error) => Err(StoreError::Unavailable(self.bucket.explain(error))),
         }
     }
 

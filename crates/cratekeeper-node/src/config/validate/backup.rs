@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use cratekeeper_backup::{BackupSettings, PlaceSettings, S3Access, Until, place};
+use cratekeeper_backup::{BackupSettings, PlaceSettings, Until, place};
+use cratekeeper_store::{S3Options, SettingSource};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::tarballs;
 use super::values::{incorrect, invalid};
+use super::{node, tarballs};
 use crate::config::file::ConfigFile;
 use crate::config::secret::secret;
 use crate::config::settings::{RestoreSettings, TarballSettings};
@@ -21,11 +22,11 @@ const INTERVAL_MAX: Duration = Duration::from_secs(366 * 24 * 60 * 60);
 pub(crate) struct Stores {
     pub(crate) tarballs: TarballSettings,
     /// Connection to S3, for backups.
-    pub(crate) access: S3Access,
+    pub(crate) access: S3Options,
 }
 
 pub(crate) fn stores(config: &ConfigFile) -> anyhow::Result<Stores> {
-    let tarballs = tarballs::settings(&config.tarballs)?;
+    let tarballs = tarballs::settings(config)?;
     let access = access(config, &tarballs)?;
     Ok(Stores { tarballs, access })
 }
@@ -81,30 +82,40 @@ fn at(
     Ok(place)
 }
 
-fn access(config: &ConfigFile, tarballs: &TarballSettings) -> anyhow::Result<S3Access> {
+fn access(config: &ConfigFile, tarballs: &TarballSettings) -> anyhow::Result<S3Options> {
     let backup = &config.backup;
     let like = match tarballs {
-        TarballSettings::S3(options) => S3Access::like(options),
-        TarballSettings::Disk(_) => S3Access::default(),
+        TarballSettings::S3(options) => S3Options::clone(options),
+        TarballSettings::Disk(_) => S3Options::default(),
     };
     let key = secret(
         "backup.secret_access_key",
         backup.secret_access_key.as_ref(),
         backup.secret_access_key_file.as_deref(),
     )?;
-    let credentials = match (&backup.access_key_id, key) {
-        (Some(id), Some(key)) => Some((id.clone(), key)),
-        (None, None) => like.credentials,
+    let (credentials, credentials_source) = match (&backup.access_key_id, key) {
+        (Some(id), Some(key)) => (Some((id.clone(), key)), SettingSource::Backup),
+        (None, None) => (like.credentials, like.credentials_source),
         _ => bail!(
             "backup.access_key_id and backup.secret_access_key belong together. Set both, or neither to use those of tarballs."
         ),
     };
-    Ok(S3Access {
+    Ok(S3Options {
         endpoint: backup.endpoint.clone().or(like.endpoint),
         region: backup.region.clone().or(like.region),
         path_style: backup.path_style.unwrap_or(like.path_style),
         credentials,
+        ca_certificates: node::ca_certificates(&config.node)?,
+        encryption: tarballs::encryption(
+            SettingSource::Backup,
+            backup.encryption.as_deref(),
+            backup.kms_key_id.as_deref(),
+            like.encryption.as_ref(),
+        )?,
         checksums: config.tarballs.checksums,
+        source: SettingSource::Backup,
+        credentials_source,
+        ..S3Options::default()
     })
 }
 

@@ -2,15 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail};
-use cratekeeper_store::S3Options;
+use anyhow::{Context, bail, ensure};
+use cratekeeper_store::{Encryption, S3Options, SettingSource};
 
+use super::node;
 use super::values::{invalid, missing, seconds};
-use crate::config::file::{ConfigFile, Tarballs};
+use crate::config::file::ConfigFile;
 use crate::config::secret::secret;
 use crate::config::settings::TarballSettings;
 
-pub(super) fn settings(tarballs: &Tarballs) -> anyhow::Result<TarballSettings> {
+pub(super) fn settings(config: &ConfigFile) -> anyhow::Result<TarballSettings> {
+    let tarballs = &config.tarballs;
     match tarballs.kind.as_str() {
         "disk" => {
             let directory = tarballs.directory.as_ref().ok_or_else(|| {
@@ -24,7 +26,7 @@ pub(super) fn settings(tarballs: &Tarballs) -> anyhow::Result<TarballSettings> {
                 current_directory()?.join(directory)
             }))
         }
-        "s3" => Ok(TarballSettings::S3(s3(tarballs)?)),
+        "s3" => Ok(TarballSettings::S3(Box::new(s3(config)?))),
         other => Err(invalid("kind of blob storage", other, "\"s3\" or \"disk\"", "tarballs.kind")),
     }
 }
@@ -45,7 +47,8 @@ pub(crate) fn relative_store(config: &ConfigFile) -> Option<String> {
     ))
 }
 
-fn s3(tarballs: &Tarballs) -> anyhow::Result<S3Options> {
+fn s3(config: &ConfigFile) -> anyhow::Result<S3Options> {
+    let tarballs = &config.tarballs;
     let bucket = tarballs.bucket.clone().ok_or_else(|| {
         let key = "tarballs.bucket, or use tarballs.kind = \"disk\" with a directory";
         missing("blob storage", "the name of a bucket", key)
@@ -71,10 +74,53 @@ fn s3(tarballs: &Tarballs) -> anyhow::Result<S3Options> {
         endpoint: tarballs.endpoint.clone(),
         path_style: tarballs.path_style,
         credentials,
+        ca_certificates: node::ca_certificates(&config.node)?,
+        encryption: encryption(
+            SettingSource::Tarballs,
+            tarballs.encryption.as_deref(),
+            tarballs.kms_key_id.as_deref(),
+            None,
+        )?,
         checksums: tarballs.checksums,
         timeout: seconds("tarballs.timeout_seconds", tarballs.timeout_seconds)?,
         redirect: redirect.transpose()?,
+        source: SettingSource::Tarballs,
+        credentials_source: SettingSource::Tarballs,
     })
+}
+
+/// Validates the two settings for encryption. Each one that is missing has the inherited value.
+pub(crate) fn encryption(
+    source: SettingSource,
+    algorithm: Option<&str>,
+    kms_key_id: Option<&str>,
+    inherited: Option<&Encryption>,
+) -> anyhow::Result<Option<Encryption>> {
+    let (algorithm_setting, key_setting) = (source.name("encryption"), source.name("kms_key_id"));
+    let chosen = algorithm.or(inherited.map(|it| it.algorithm.as_str())).unwrap_or("none");
+
+    let named_key = match chosen {
+        "aws:kms" | "aws:kms:dsse" => kms_key_id.or_else(|| inherited?.kms_key_id.as_deref()),
+        "AES256" | "none" => {
+            ensure!(
+                kms_key_id.is_none_or(str::is_empty),
+                "{key_setting} has no effect without KMS. Set {algorithm_setting} to \"aws:kms\"."
+            );
+            None
+        }
+        other => {
+            let expected = "\"AES256\", \"aws:kms\", \"aws:kms:dsse\" or \"none\"";
+            return Err(invalid("encryption", other, expected, &algorithm_setting));
+        }
+    };
+
+    let key = named_key.unwrap_or_default().trim();
+    let fits_a_header = key.bytes().all(|byte| byte.is_ascii_graphic());
+    ensure!(fits_a_header, invalid("KMS key", key, "an ID or an ARN", &key_setting));
+    Ok((chosen != "none").then(|| Encryption {
+        algorithm: chosen.to_owned(),
+        kms_key_id: (!key.is_empty()).then(|| key.to_owned()),
+    }))
 }
 
 #[cfg(test)]
@@ -83,11 +129,32 @@ mod tests {
     use crate::config::{Sources, load};
 
     #[test]
+    fn backups_inherit_each_setting_for_encryption() {
+        let kms = Encryption { algorithm: "aws:kms".to_owned(), kms_key_id: Some("a".to_owned()) };
+        for (algorithm, key, expected) in [
+            (None, None, "aws:kms Some(\"a\")"),
+            (None, Some("b\n"), "aws:kms Some(\"b\")"),
+            (Some("AES256"), None, "AES256 None"),
+            (Some("none"), None, "no header"),
+            (Some("AES256"), Some("b"), "backup.kms_key_id has no effect"),
+            (Some("kms"), None, "Correct backup.encryption."),
+            (None, Some("b\nc"), "Correct backup.kms_key_id."),
+        ] {
+            let result = match encryption(SettingSource::Backup, algorithm, key, Some(&kms)) {
+                Ok(Some(chosen)) => format!("{} {:?}", chosen.algorithm, chosen.kms_key_id),
+                Ok(None) => "no header".to_owned(),
+                Err(error) => error.to_string(),
+            };
+            assert!(result.contains(expected), "{result}");
+        }
+    }
+
+    #[test]
     fn a_relative_directory_of_tarballs_still_works() {
         let set = ["tarballs.kind=disk", "tarballs.directory=store"];
         let config = load(&Sources::of_assignments(set)).expect("known keys");
         let here = current_directory().expect("a directory").join("store");
-        match settings(&config.tarballs).expect("it is valid") {
+        match settings(&config).expect("it is valid") {
             TarballSettings::Disk(directory) => assert_eq!(directory, here),
             TarballSettings::S3(_) => panic!("tarballs are on the disk"),
         }
