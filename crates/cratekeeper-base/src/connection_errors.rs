@@ -57,7 +57,7 @@ pub struct ConnectionHints {
 /// An error of TLS or a proxy. It displays the explanation, and its source is the original error.
 #[derive(Debug, thiserror::Error)]
 #[error("{explanation}")]
-pub struct ConnectionError {
+struct ConnectionError {
     explanation: String,
     source: Cause,
 }
@@ -85,7 +85,7 @@ impl ConnectionHints {
         })
     }
 
-    /// Returns the error inside a [`ConnectionError`], or unchanged if there is nothing to explain.
+    /// Makes the error the source of its explanation. Returns it unchanged if there is nothing to explain.
     pub fn wrap(&self, url: &str, error: impl Into<Cause>) -> Cause {
         let source: Cause = error.into();
         match self.explain(url, &with_causes(&*source)) {

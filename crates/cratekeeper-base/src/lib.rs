@@ -25,7 +25,7 @@ pub use ca_certificates::{CaCertificates, CaFileError};
 pub use causes::with_causes;
 pub use clock::now_ms;
 pub use compute::compute;
-pub use connection_errors::{CaSetting, ConnectionError, ConnectionHints, is_tls_error};
+pub use connection_errors::{CaSetting, ConnectionHints, is_tls_error};
 pub use dns::resolve_host;
 pub use handles::Handles;
 pub use latest::{Freshness, Latest, Reading};

@@ -27,7 +27,7 @@ struct Setting {
     value: Arc<str>,
 }
 
-/// The way of one request through a proxy. Displays as a clause.
+/// The route of one request through a proxy. Displays as a clause.
 pub(crate) struct ProxyRoute {
     /// Only host and port. `None` if they can be parts of a password.
     address: Option<String>,
@@ -108,8 +108,21 @@ impl fmt::Display for ProxyRoute {
     }
 }
 
-/// Returns a warning if a proxy is set, and `NO_PROXY` has entries that only other programs understand.
+/// Returns a warning about a proxy's URL, or about entries of `NO_PROXY`, that HTTP clients silently ignore.
 pub fn no_proxy_warning() -> Option<String> {
+    invalid_url_warning().or_else(bypass_warning)
+}
+
+/// Omits the URL, which can contain a password.
+fn invalid_url_warning() -> Option<String> {
+    let is_invalid = |url: &Setting| Matcher::builder().all(&*url.value).build_strict().is_err();
+    let name = [HTTPS, HTTP, ALL].into_iter().filter_map(variable).find(is_invalid)?.name;
+    Some(format!(
+        "{name} is ignored, because it is not a URL like `http://proxy.example.com:3128`. Remove quotes and spaces, and percent-encode the user name and password"
+    ))
+}
+
+fn bypass_warning() -> Option<String> {
     [HTTPS, HTTP, ALL].into_iter().find_map(variable)?;
     let Setting { name, value } = variable(BYPASS)?;
 

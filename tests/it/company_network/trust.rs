@@ -178,6 +178,12 @@ async fn errors_name_the_proxy_but_not_its_password() {
         assert!(line.contains("the proxy 127.0.0.1:") && line.contains(cause), "{line}");
     }
     assert!(!report.contains(PASSWORD), "{report}");
+
+    // Windows accounts contain a backslash, which a URL cannot.
+    let check = Cli::new("config check --config").arg(cluster.nodes[0].config());
+    let warnings = check.env("HTTPS_PROXY", url.replace("://", r"://CORP\")).run().await.stderr;
+    assert!(warnings.contains("HTTPS_PROXY is ignored"), "{warnings}");
+    assert!(!warnings.contains(PASSWORD), "{warnings}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
