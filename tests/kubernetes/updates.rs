@@ -209,7 +209,7 @@ async fn assert_update_stops(release: &Release, traffic: &Traffic, others: &[Pod
     release.assert_undisturbed(others).await;
 
     let log = release.terminal.follow(UPGRADE_GUIDE, "crates logs").await;
-    let names_cause = |line: &str| line.contains(fault) && line.contains("check the access key");
+    let names_cause = |line: &str| line.contains(fault) && line.contains("rejects the signature");
     assert!(log.lines().any(names_cause), "the log does not name the cause: {log}");
 }
 

@@ -60,6 +60,8 @@ pub(crate) enum Fault {
     LateAnswer,
     /// The body of the answer stops after this many bytes, until the test notifies it.
     PausesAfter(usize, Arc<Notify>),
+    /// The connection breaks after this many bytes of the answer's body.
+    BreaksAfter(usize),
 }
 
 impl Fault {
@@ -182,6 +184,12 @@ impl FaultyS3 {
                 *answer.body_mut() = paused(whole.unwrap().into_bytes(), bytes, resume);
                 Ok(answer)
             }
+            Some(Fault::BreaksAfter(bytes)) => {
+                let mut answer = self.pass(request).await?;
+                let whole = ByteStream::new(answer.take_body()).collect().await;
+                *answer.body_mut() = broken(whole.unwrap().into_bytes().slice(..bytes));
+                Ok(answer)
+            }
         }
     }
 
@@ -212,6 +220,11 @@ fn paused(mut body: Bytes, bytes: usize, resume: Arc<Notify>) -> SdkBody {
         Ok(body)
     });
     SdkBody::from_body_1_x(Body::from(StreamingBlob::wrap(beginning.chain(rest))))
+}
+
+fn broken(beginning: Bytes) -> SdkBody {
+    let chunks = iter([Ok(beginning), Err(std::io::Error::other("the connection is reset"))]);
+    SdkBody::from_body_1_x(Body::from(StreamingBlob::wrap(chunks)))
 }
 
 fn call_of(request: &HttpRequest) -> Call {

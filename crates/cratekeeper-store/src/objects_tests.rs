@@ -385,6 +385,22 @@ async fn no_single_fault_of_s3_loses_an_object() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_broken_range_continues_at_its_next_byte_while_it_advances() {
+    let (tested, s3) = Tested::s3().await;
+    let bytes = Bytes::from(Vec::from_iter(0..=255_u8));
+    let object = tested.upload(&bytes).await.unwrap();
+
+    for (lengths, succeeds) in [([30, 50], true), ([0, 50], true), ([30, 0], false)] {
+        for length in lengths {
+            s3.fail(Call::Other, Fault::BreaksAfter(length));
+        }
+        let stream = tested.store.read_object(&object, 10..200, None).await.unwrap();
+        let received = stream.try_collect::<Vec<Bytes>>().await.ok().map(|it| it.concat());
+        assert_eq!(received, succeeds.then(|| bytes[10..200].to_vec()), "{lengths:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_failed_upload_to_s3_leaves_no_half_object() {
     let (tested, s3) = Tested::s3().await;
     let bytes = bytes_of_length(2 * PART_BYTES + 1);

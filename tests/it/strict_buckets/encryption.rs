@@ -1,6 +1,7 @@
 //! Buckets that deny writes without the headers for encryption.
 
-use cratekeeper_tests::Package;
+use cratekeeper_store::{Encryption, S3Options, Store};
+use cratekeeper_tests::{Package, S3Server, Scratch};
 
 use super::{Site, assert_fails_with, cli};
 
@@ -21,6 +22,20 @@ async fn every_kind_of_write_has_the_headers_that_the_store_expects() {
         let unencrypted = site.check(&settings, &[]).arg("--set=backup.encryption=none");
         assert_fails_with(unencrypted, &["backup.to: ", "backup.encryption"]).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_denied_part_is_reported_as_denied_each_time() {
+    let scratch = Scratch::new();
+    let s3 = S3Server::in_dialect(&scratch, &["--needs-kms-key", "--denies=UploadPart"]).await;
+    let (algorithm, kms_key_id) = ("aws:kms".to_owned(), Some("company".to_owned()));
+    let encryption = Some(Encryption { algorithm, kms_key_id });
+    let store = Store::s3(S3Options { encryption, ..s3.options("") }).await.unwrap();
+
+    // This reports the second of two failures.
+    assert!(!store.test_operations(1).await);
+    let problem = store.troubles().unwrap();
+    assert!(problem.contains("(UploadPart): access denied"), "{problem}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -86,9 +86,6 @@ impl Dialect {
 impl S3Access for Dialect {
     async fn check(&self, request: &mut S3AccessContext<'_>) -> S3Result<()> {
         let operation = request.s3_op().name();
-        if request.credentials().is_none() || self.has(&format!("--denies={operation}")) {
-            return Err(s3_error!(AccessDenied));
-        }
 
         let has_checksum = request.headers().keys().any(|it| it.as_str().contains("-checksum-"));
         if has_checksum && self.has("--no-checksums") {
@@ -99,6 +96,9 @@ impl S3Access for Dialect {
         }
         if self.has("--needs-kms-key") {
             self.check_encryption(operation, request.headers())?;
+        }
+        if request.credentials().is_none() || self.has(&format!("--denies={operation}")) {
+            return Err(s3_error!(AccessDenied));
         }
         let lacks_length =
             request.method() == Method::POST && !request.headers().contains_key(CONTENT_LENGTH);

@@ -246,7 +246,7 @@ async fn bucket(settings: &Settings, report: &mut Report) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// Reads the manifest, which may be missing, and writes an object that is no part of a backup.
+/// Reads the manifest, which may be missing, and writes an object that is not part of a backup.
 async fn backup_bucket(settings: &Settings, report: &mut Report) -> anyhow::Result<()> {
     let Some(place @ PlaceSettings::S3(_)) = settings.backup.as_ref().map(|it| &it.to) else {
         return Ok(());

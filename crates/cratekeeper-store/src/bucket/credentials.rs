@@ -34,10 +34,10 @@ impl CredentialSource {
 
     async fn load(&self) -> Result<Credentials, CredentialsError> {
         let last = self.last.lock().clone();
-        if let Some((credentials, until)) = last
-            && Instant::now() < until
+        if let Some((credentials, until)) = &last
+            && Instant::now() < *until
         {
-            return Ok(credentials);
+            return Ok(credentials.clone());
         }
 
         let loaded = timeout(self.timeout, self.provider.provide_credentials()).await;
@@ -45,7 +45,15 @@ impl CredentialSource {
 
         if let Some(expiry) = credentials.expiry() {
             // Without this mark, which `credential_process` lacks, the SDK renews only in the last ten seconds.
-            credentials.set_property(StaticStabilityEligible::default());
+            // With it, the SDK never again accepts the key ID of a token that the store has rejected.
+            let reuses_key_id = last.is_some_and(|(old, _)| {
+                old.access_key_id() == credentials.access_key_id()
+                    && old.session_token() != credentials.session_token()
+            });
+            if !reuses_key_id {
+                credentials.set_property(StaticStabilityEligible::default());
+            }
+
             let remaining = expiry.duration_since(system_time()).unwrap_or_default();
             let until = Instant::now() + RENEWAL_PAUSE.min(remaining / 4);
             *self.last.lock() = Some((credentials.clone(), until));
@@ -82,4 +90,26 @@ fn trim(credentials: &Credentials) -> Result<Credentials, CredentialsError> {
         }
     }
     Ok(Credentials::new(id, secret, token.map(str::to_owned), credentials.expiry(), "cratekeeper"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_new_token_for_the_same_key_id_can_replace_a_rejected_one() {
+        let expiry = Some(system_time() + Duration::from_secs(3600));
+        let issue = |id: &str, token: &str| {
+            Credentials::new(id, "secret", Some(token.to_owned()), expiry, "tests")
+        };
+
+        for (id, token, is_marked) in [("a", "1", true), ("b", "2", true), ("a", "2", false)] {
+            let provider = SharedCredentialsProvider::new(issue(id, token));
+            let source = CredentialSource::new(provider, RENEWAL_PAUSE, TimeoutHint::default());
+            *source.last.lock() = Some((issue("a", "1"), Instant::now()));
+
+            let loaded = source.load().await.unwrap();
+            assert_eq!(loaded.get_property::<StaticStabilityEligible>().is_some(), is_marked);
+        }
+    }
 }

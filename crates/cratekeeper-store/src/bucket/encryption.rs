@@ -14,6 +14,7 @@ use aws_sdk_s3::config::{Builder, ConfigBag, Intercept, RuntimeComponents};
 use aws_sdk_s3::operation::complete_multipart_upload::CompleteMultipartUploadError;
 use aws_sdk_s3::operation::upload_part::UploadPartError;
 use aws_smithy_runtime_api::client::orchestrator::Metadata;
+use aws_smithy_types::config_bag::{Storable, StoreReplace};
 
 use super::options::Encryption;
 use crate::error::Cause;
@@ -29,8 +30,16 @@ pub(super) fn request_encryption(builder: Builder, encryption: &Encryption) -> B
 #[derive(Debug, Clone)]
 struct EncryptionHeaders {
     encryption: Encryption,
-    /// Whether parts and the completion get the headers.
+    /// Whether the server is known to accept the headers on parts and the completion.
     on_parts: Arc<AtomicBool>,
+}
+
+/// Whether the previous attempt of this call was denied. That can have other causes, so it must not affect other calls.
+#[derive(Debug)]
+struct Denial(bool);
+
+impl Storable for Denial {
+    type Storer = StoreReplace<Denial>;
 }
 
 impl Intercept for EncryptionHeaders {
@@ -44,9 +53,10 @@ impl Intercept for EncryptionHeaders {
         _components: &RuntimeComponents,
         settings: &mut ConfigBag,
     ) -> Result<(), Cause> {
+        let on_parts = self.on_parts.load(Ordering::Relaxed) || was_denied(settings);
         match operation(settings) {
             "PutObject" | "CreateMultipartUpload" => {}
-            "UploadPart" | "CompleteMultipartUpload" if self.on_parts.load(Ordering::Relaxed) => {}
+            "UploadPart" | "CompleteMultipartUpload" if on_parts => {}
             _ => return Ok(()),
         }
 
@@ -58,7 +68,6 @@ impl Intercept for EncryptionHeaders {
         Ok(())
     }
 
-    /// Recognizes MinIO before the first part, because the denial of a large part can look like a broken connection.
     fn read_after_transmit(
         &self,
         call: &BeforeDeserializationInterceptorContextRef<'_>,
@@ -66,9 +75,17 @@ impl Intercept for EncryptionHeaders {
         settings: &mut ConfigBag,
     ) -> Result<(), Cause> {
         let server = call.response().headers().get("server").unwrap_or_default();
-        if operation(settings) == "CreateMultipartUpload" && server.starts_with("MinIO") {
-            self.on_parts.store(true, Ordering::Relaxed);
+        let status = call.response().status().as_u16();
+        let remember = |on_parts: bool| self.on_parts.store(on_parts, Ordering::Relaxed);
+
+        match (operation(settings), status) {
+            // The denial of a large part can look like a broken connection, so do not wait for it.
+            ("CreateMultipartUpload", _) if server.starts_with("MinIO") => remember(true),
+            ("UploadPart", 200) if was_denied(settings) => remember(true),
+            ("UploadPart" | "CompleteMultipartUpload", 400 | 501) => remember(false),
+            _ => {}
         }
+        settings.interceptor_state().store_put(Denial(status == 403));
         Ok(())
     }
 }
@@ -76,11 +93,10 @@ impl Intercept for EncryptionHeaders {
 /// Repeats a rejected part the other way, because a reverse proxy can hide the name of the server.
 impl ClassifyRetry for EncryptionHeaders {
     fn classify_retry(&self, call: &InterceptorContext) -> RetryAction {
-        let Some(status @ (400 | 403 | 501)) = status_of_failed_part(call) else {
-            return RetryAction::NoActionIndicated;
-        };
-        self.on_parts.store(status == 403, Ordering::Relaxed);
-        RetryAction::server_error()
+        match status_of_failed_part(call) {
+            Some(400 | 403 | 501) => RetryAction::server_error(),
+            _ => RetryAction::NoActionIndicated,
+        }
     }
 
     fn name(&self) -> &'static str {
@@ -90,6 +106,10 @@ impl ClassifyRetry for EncryptionHeaders {
 
 fn operation(settings: &ConfigBag) -> &str {
     settings.load::<Metadata>().map_or("", Metadata::name)
+}
+
+fn was_denied(settings: &ConfigBag) -> bool {
+    matches!(settings.load::<Denial>(), Some(Denial(true)))
 }
 
 fn status_of_failed_part(call: &InterceptorContext) -> Option<u16> {

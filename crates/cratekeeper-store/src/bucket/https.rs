@@ -31,7 +31,7 @@ use crate::error::Cause;
 pub(super) struct Network {
     tls: TlsContext,
     ca_setting: CaSetting,
-    /// Ends errors of TLS if `AWS_CA_BUNDLE` is unusable. That alone is no error, because the variable may be meant for other programs.
+    /// Ends errors of TLS if `AWS_CA_BUNDLE` is unusable. That alone is not an error, because the variable may be meant for other programs.
     bundle_problem: String,
 }
 
@@ -114,7 +114,7 @@ impl HttpConnector for ProviderConnector {
     }
 }
 
-/// Returns whether the host is another one on each machine. A proxy would send the pod's token to its own.
+/// Returns whether the host is local to each machine. A proxy would send the pod's token to the provider on the proxy's machine.
 fn is_local(host: &str) -> bool {
     match host.trim_matches(['[', ']']).parse::<IpAddr>() {
         Ok(IpAddr::V4(address)) => address.is_loopback() || address.is_link_local(),

@@ -130,7 +130,7 @@ impl Remedies {
             }
             (Some(_), None) => format!("cannot get credentials (check {keys}): {causes}"),
             (None, Some(cause)) => cause.to_string(),
-            (None, None) if causes.to_ascii_lowercase().contains("region") => {
+            (None, None) if causes.contains("region must be") || causes.contains("Invalid region") => {
                 format!("the region is missing or invalid (set {})", self.source.name("region"))
             }
             (None, None) => format!("cannot reach the store (check {}): {causes}", self.address()),
