@@ -286,7 +286,8 @@ async fn the_rescue_pod_saves_a_volume_with_the_nodes_settings() {
     fs::rename(node.root.join(volume), save.root.join(volume)).expect("the mount point is empty");
 
     assert!(save.run(&save.arguments).contains("last log entry: term"));
-    assert!(verify.run(&verify.arguments).contains("are intact"));
+    let verified = verify.run(&verify.arguments);
+    assert!(verified.contains("are intact") && verified.contains("in the store"), "{verified}");
     assert!(s3.data().join("saved").join(name).exists(), "there is no backup");
 }
 

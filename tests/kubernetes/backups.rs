@@ -71,6 +71,8 @@ async fn the_last_volume_recovers_a_lost_quorum(release: &Release) {
     let place = create_bucket(release).await;
     release.run("kubectl create configmap company-ca --from-file ca.crt=/etc/ssl/certs/ca-certificates.crt").await;
     release.install("--set trustedCa.configMap=company-ca").await;
+    // The values of an earlier restore must not shorten this one.
+    release.upgrade(&format!("--set restore.from={place}/earlier,restore.until=1")).await;
     let package = Package::new("precious", "1.0.0");
     release.publish(&package).await;
     let before = release.healthy().await;

@@ -24,11 +24,13 @@ fullnameOverride: ""
 commonLabels: {}
 # -- Annotations for all objects.
 commonAnnotations: {}
+# -- Annotations of all pods, such as one that opts out of a service mesh. They must grant no access, because workers run untrusted code.
+commonPodAnnotations: {}
 
 image:
   # -- Image, including the host of its registry, but without a tag.
   repository: cratekeeper
-  # -- Tag of the image, which can end with `@sha256:…`. Quote tags such as `"1.0"` and `"0123"`, which YAML would change. Empty: the appVersion of the chart.
+  # -- Tag of the image, which can end with `@sha256:…`. Quote a number such as `"1.0"`, unless it is a date such as `20270101`. Empty: the appVersion of the chart.
   tag: ""
   # -- Digest of the image (`sha256:…`), instead of the tag.
   digest: ""
@@ -302,9 +304,9 @@ securityContext:
   capabilities:
     drop:
       - ALL
-# -- Annotations of all pods. Workers, the CronJob and the test can have their own instead.
+# -- Annotations of the nodes and rescue pods.
 podAnnotations: {}
-# -- Labels of all pods, including those of workers and jobs.
+# -- Labels of all pods, including those of workers and jobs. Workers can have their own instead.
 podLabels: {}
 # -- Labels of the machines that may run nodes, workers and jobs.
 nodeSelector: {}
@@ -399,8 +401,8 @@ backup:
     tokenSecret: ""
     # -- Number of finished jobs to keep, and of failed ones.
     historyLimit: 3
-    # -- Annotations of the pod. Null: the same as `podAnnotations`.
-    podAnnotations: null
+    # -- Annotations of the pod.
+    podAnnotations: {}
     # -- Resource requests and limits of the job.
     resources:
       requests:
@@ -420,8 +422,10 @@ docsWorker:
   # -- Destinations that the worker may access in addition to DNS and the nodes, as NetworkPolicy egress rules. It needs `publicUrl`, and crates.io unless
   # the registry mirrors it. Empty: all, except metadata services of clouds.
   egress: []
-  # -- Annotations of the pod. Null: the same as `podAnnotations`. Use `{}` if those grant access to secrets or cloud roles.
-  podAnnotations: null
+  # -- Annotations of the pod.
+  podAnnotations: {}
+  # -- Labels of the pod. Null: the same as `podLabels`. Use `{}` if those grant access to secrets, networks or cloud roles.
+  podLabels: null
   # -- Resource requests and limits of the worker.
   resources:
     requests:
@@ -441,8 +445,10 @@ sbomWorker:
   volumeSize: 40Gi
   # -- Destinations that the worker may access in addition to DNS and the nodes, as NetworkPolicy egress rules. Empty: all, except metadata services of clouds.
   egress: []
-  # -- Annotations of the pod. Null: the same as `podAnnotations`. Use `{}` if those grant access to secrets or cloud roles.
-  podAnnotations: null
+  # -- Annotations of the pod.
+  podAnnotations: {}
+  # -- Labels of the pod. Null: the same as `podLabels`. Use `{}` if those grant access to secrets, networks or cloud roles.
+  podLabels: null
   # -- Resource requests and limits of the worker. syft can use 3 GiB.
   resources:
     requests:
@@ -498,8 +504,8 @@ test:
   tokenSecret: ""
   # -- Secret with `ca.crt`, if `tls` uses a private CA that `trustedCa` lacks. The CronJob for backups and both workers then also use it and `test.server`.
   caSecret: ""
-  # -- Annotations of the pod. Null: the same as `podAnnotations`.
-  podAnnotations: null
+  # -- Annotations of the pod.
+  podAnnotations: {}
   # -- Resource requests and limits of the pod.
   resources:
     requests:

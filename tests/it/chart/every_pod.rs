@@ -9,10 +9,11 @@ const ALL_PODS: &str = "
 readReplicas: {enabled: true}
 backup: {to: /backups, cronJob: {enabled: true}}
 docsWorker: {image: docs, tokenSecret: docs}
-sbomWorker: {image: sbom, tokenSecret: sbom, podAnnotations: {}}
+sbomWorker: {image: sbom, tokenSecret: sbom, podAnnotations: {role: scanner}, podLabels: {}}
 rescue: {to: /backups, nodes: [crates-cratekeeper-2]}
 podLabels: {team: platform}
-podAnnotations: {mesh: disabled}
+podAnnotations: {role: bucket}
+commonPodAnnotations: {mesh: disabled}
 priorityClassName: important
 publicUrl: https://crates.example.org:8443
 tarballs: {s3: {endpoint: 'http://minio:9000'}}
@@ -34,11 +35,23 @@ fn named<'a>(list: &'a Value, name: &str) -> &'a Value {
 fn all_pods_get_labels_annotations_and_the_priority() {
     for pod in Helm::installed().iter().flat_map(all_pods) {
         let (name, metadata) = (&pod.name, &pod.template["metadata"]);
-        assert_eq!(metadata["labels"]["team"], "platform", "{name}");
+        assert_eq!(metadata["labels"]["team"] != "platform", name.ends_with("-sbom"), "{name}");
+        assert_eq!(metadata["annotations"]["mesh"], "disabled", "{name}");
         assert_eq!(pod.spec()["priorityClassName"], "important", "{name}");
+    }
+}
 
-        let has_its_own = name.ends_with("-sbom");
-        assert_eq!(metadata["annotations"]["mesh"].is_null(), has_its_own, "{name}");
+#[test]
+fn jobs_and_workers_never_get_the_annotations_of_nodes() {
+    for pod in Helm::installed().iter().flat_map(all_pods) {
+        let name = &pod.name;
+        let role = match name.trim_start_matches(NAME) {
+            "" | "-readers" | "-2-rescue" => Some("bucket"),
+            "-sbom" => Some("scanner"),
+            _ => None,
+        };
+        assert_eq!(pod.template["metadata"]["annotations"]["role"].as_str(), role, "{name}");
+
         let is_worker = pod.kind == "Deployment";
         assert_eq!(pod.spec()["serviceAccountName"] != NAME, is_worker, "{name}");
     }

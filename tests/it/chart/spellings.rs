@@ -35,9 +35,26 @@ fn unquoted_numbers_and_booleans_become_text() {
         }
         assert!(all.contains("cratekeeper:20270101"));
         assert_eq!(rendering.secret(&format!("{NAME}-s3"))["secret-access-key"], b"20270107");
+    }
+}
 
-        let rounded = helm.template(None, &["--set-json", "image.tag=202701011200000001"]);
-        assert!(rounded.is_err_and(|message| message.contains("put it in quotes")));
+#[test]
+fn numbers_that_yaml_may_have_changed_are_refused() {
+    let scratch = Scratch::new();
+    let file = scratch.path().join("values.yaml");
+    for helm in Helm::installed() {
+        for values in [
+            "image: {tag: 1.0}",
+            "image: {tag: 1.10}",
+            "image: {tag: 0123456}",
+            "image: {tag: 12345e3}",
+            "cluster: {id: 202701011200000001}",
+            "extraEnv: [{name: VERSION, value: 1.10}]",
+        ] {
+            fs::write(&file, values).unwrap();
+            let refusal = helm.template(Some(&file), &[]).expect_err(values);
+            assert!(refusal.contains("put it in quotes"), "{values}: {refusal}");
+        }
     }
 }
 

@@ -1,12 +1,13 @@
 {{/* What the pods of nodes, jobs, workers and rescues have in common. */}}
 
-{{/* Arguments: root, labels, and if needed annotations, and `own`: the values of a job or worker, whose podAnnotations replace the general ones. */}}
+{{/* Arguments: root, labels, `own` (the values of this kind of pod), and if needed annotations. Jobs and workers never get the nodes'
+podAnnotations, which can grant cloud roles, or inject secrets and sidecars. */}}
 {{- define "cratekeeper.podMetadata" -}}
 {{- $values := .root.Values -}}
-{{- $general := ternary (.own).podAnnotations $values.podAnnotations (kindIs "map" (.own).podAnnotations) -}}
+{{- $podLabels := ternary .own.podLabels $values.podLabels (kindIs "map" .own.podLabels) -}}
 labels:
-  {{- include "cratekeeper.textMap" (list $values.commonLabels $values.podLabels (fromYaml .labels)) | nindent 2 }}
-{{- with include "cratekeeper.textMap" (list $general .annotations) }}
+  {{- include "cratekeeper.textMap" (list $values.commonLabels $podLabels (fromYaml .labels)) | nindent 2 }}
+{{- with include "cratekeeper.textMap" (list $values.commonPodAnnotations .own.podAnnotations .annotations) }}
 annotations:
   {{- . | nindent 2 }}
 {{- end }}

@@ -80,8 +80,18 @@ chart, no capitals or underscores. The label of the name keeps them, because sel
 {{- if .Values.image.digest -}}
 {{- printf "%s@%s" .Values.image.repository .Values.image.digest -}}
 {{- else -}}
-{{- printf "%s:%s" .Values.image.repository (include "cratekeeper.text" .Values.image.tag | default .Chart.AppVersion) -}}
+{{- printf "%s:%s" .Values.image.repository (include "cratekeeper.imageTag" .Values.image.tag | default .Chart.AppVersion) -}}
 {{- end -}}
+{{- end -}}
+
+{{/* YAML reads 1.0 as 1, and 0123 as 83, so a number must begin with a date. That includes --set: once Helm has stored such a number, it looks like
+one from a file, and would fail only in a later upgrade or recovery. */}}
+{{- define "cratekeeper.imageTag" -}}
+{{- $isDate := regexMatch "^20[0-9]{2}(0[1-9]|1[0-2])[0-3][0-9]{1,7}$" (toJson .) -}}
+{{- if not (or (kindIs "string" .) (kindIs "invalid" .) $isDate) -}}
+{{- fail (printf "image.tag: Helm has read the number %s, which may not be the tag that you wrote; put it in quotes, or use --set-string" (toJson .)) -}}
+{{- end -}}
+{{- include "cratekeeper.text" . -}}
 {{- end -}}
 
 {{/* Labels in selectors and claims. They can never change. */}}

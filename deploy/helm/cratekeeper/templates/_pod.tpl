@@ -315,7 +315,7 @@ volumes:
 {{- $_ := set $annotations "checksum/s3" (sha256sum $credentials) -}}
 {{- end -}}
 metadata:
-  {{- include "cratekeeper.podMetadata" (dict "root" .root "labels" (include "cratekeeper.roleLabels" .) "annotations" $annotations) | nindent 2 }}
+  {{- include "cratekeeper.podMetadata" (dict "root" .root "labels" (include "cratekeeper.roleLabels" .) "own" $values "annotations" $annotations) | nindent 2 }}
 spec:
   {{- include "cratekeeper.podSpec" . | nindent 2 }}
 {{- end -}}

@@ -6,6 +6,9 @@
 {{- if ge . 9007199254740992.0 -}}
 {{- fail "a number in the values has 16 or more digits, so Helm may have rounded it; put it in quotes" -}}
 {{- end -}}
+{{- if ne . (floor .) -}}
+{{- fail (printf "the number %v in the values must be text, and YAML may have dropped zeros at its end; put it in quotes" .) -}}
+{{- end -}}
 {{- toJson . -}}
 {{- else if not (kindIs "invalid" .) -}}
 {{- . -}}

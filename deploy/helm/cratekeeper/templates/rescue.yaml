@@ -17,17 +17,18 @@ apply. Their role keeps the StatefulSets away, and they have no ports that a Ser
 
 {{- $place := printf "%s/%s" (default "" $values.rescue.to | trimSuffix "/") $node }}
 {{- $config := "/etc/cratekeeper/cratekeeper.toml" }}
-{{- $create := list "backup" "create" "--to" $place "--data-dir" "/var/lib/cratekeeper" "--config" $config }}
+{{- /* Only `verify` checks blob storage, so that a lost package cannot prevent the verification of the events. */}}
+{{- $create := list "backup" "create" "--to" $place "--data-dir" "/var/lib/cratekeeper" "--check-tarballs" "none" "--config" $config }}
 {{- if include "cratekeeper.sharedDisk" $ }}{{ $create = append $create "--without-packages" }}{{ end }}
 {{- $container := pick $original "image" "imagePullPolicy" "env" "envFrom" "resources" "securityContext" "volumeMounts" }}
 {{- $save := merge (dict "name" "save" "args" $create) $container }}
-{{- $verify := merge (dict "name" "verify" "args" (list "backup" "verify" $place "--config" $config)) $container }}
+{{- $verify := merge (dict "name" "verify" "args" (list "backup" "verify" $place "--tarballs" "--config" $config)) $container }}
 {{- $labels := include "cratekeeper.roleLabels" (dict "root" $ "role" "rescue") }}
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  {{- include "cratekeeper.barePodMetadata" (dict "root" $ "name" (printf "%s-rescue" $node) "labels" $labels "annotations" $template.metadata.annotations) | nindent 2 }}
+  {{- include "cratekeeper.barePodMetadata" (dict "root" $ "name" (printf "%s-rescue" $node) "labels" $labels "own" $values "annotations" $template.metadata.annotations) | nindent 2 }}
 spec:
   # The backup fails until the node has stopped.
   restartPolicy: OnFailure
