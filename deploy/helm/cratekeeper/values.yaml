@@ -30,7 +30,7 @@ commonPodAnnotations: {}
 image:
   # -- Image, including the host of its registry, but without a tag.
   repository: cratekeeper
-  # -- Tag of the image, which can end with `@sha256:…`. Quote a number such as `"1.0"`, unless it is a date such as `20270101`. Empty: the appVersion of the chart.
+  # -- Tag of the image, which can end with `@sha256:…`. Dates and build numbers from 100 on need no quotes; `"1.0"` and commits such as `"0123456"` do. Empty: the appVersion of the chart.
   tag: ""
   # -- Digest of the image (`sha256:…`), instead of the tag.
   digest: ""

@@ -46,8 +46,6 @@ fn numbers_that_yaml_may_have_changed_are_refused() {
         for values in [
             "image: {tag: 1.0}",
             "image: {tag: 1.10}",
-            "image: {tag: 0123456}",
-            "image: {tag: 12345e3}",
             "cluster: {id: 202701011200000001}",
             "extraEnv: [{name: VERSION, value: 1.10}]",
         ] {

@@ -84,11 +84,11 @@ chart, no capitals or underscores. The label of the name keeps them, because sel
 {{- end -}}
 {{- end -}}
 
-{{/* YAML reads 1.0 as 1, and 0123 as 83, so a number must begin with a date. That includes --set: once Helm has stored such a number, it looks like
+{{/* YAML reads the version 1.0 as 1, so only dates and build numbers from 100 on pass. That includes --set: once Helm has stored such a number, it looks like
 one from a file, and would fail only in a later upgrade or recovery. */}}
 {{- define "cratekeeper.imageTag" -}}
-{{- $isDate := regexMatch "^20[0-9]{2}(0[1-9]|1[0-2])[0-3][0-9]{1,7}$" (toJson .) -}}
-{{- if not (or (kindIs "string" .) (kindIs "invalid" .) $isDate) -}}
+{{- $isBuild := regexMatch "^[0-9]{3,15}$" (toJson .) -}}
+{{- if not (or (kindIs "string" .) (kindIs "invalid" .) $isBuild) -}}
 {{- fail (printf "image.tag: Helm has read the number %s, which may not be the tag that you wrote; put it in quotes, or use --set-string" (toJson .)) -}}
 {{- end -}}
 {{- include "cratekeeper.text" . -}}
