@@ -55,7 +55,7 @@ impl Pod {
 
     fn command(&self) -> Command {
         let mut command = Command::new(cratekeeper());
-        command.env_clear().envs(&self.environment);
+        command.env_clear().env("AWS_EC2_METADATA_DISABLED", "true").envs(&self.environment);
         command
     }
 

@@ -1,11 +1,12 @@
-//! Slow disks and paused machines make requests slow, and nothing else. All clusters here need a token for reads.
+//! Slow disks, distant voters and paused machines make requests slow, and nothing else. All clusters here need a token for reads.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
-use cratekeeper_tests::lab::{self, slow_syncs};
+use cratekeeper_tests::lab::{self, Link, Weather, slow_syncs};
 use cratekeeper_tests::{
     Client, Cluster, FAULT_LOG_LEVEL, Package, Setup, WAIT_TIMEOUT, figure, wait_until, within,
+    workspace,
 };
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
@@ -155,6 +156,50 @@ async fn nodes_that_are_paused_again_and_again_elect_a_leader() {
         timeout(TURN, elected).await.is_ok()
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn distant_voters_fail_no_request_with_the_runbooks_timers() {
+    let Some(bridge) = lab::bridge() else { return };
+    let cluster = start(with_timers_of_runbook(Setup::nodes(3).in_networks(bridge))).await;
+
+    let each_way = Weather { delay: Duration::from_millis(100), jitter: Duration::ZERO };
+    let mut links = Vec::new();
+    for from in &cluster.nodes {
+        for to in cluster.nodes.iter().filter(|to| to.name != from.name) {
+            let network = cluster.bridge.as_ref().unwrap();
+            links.push(Link::slow(network, from.network(), to.peer, each_way).await);
+        }
+    }
+    // The links have reset all connections.
+    for (place, admin) in cluster.admins().iter().enumerate() {
+        let package = Package::new(&format!("reconnected-{place}"), "1.0.0");
+        admin.publish(&package).await.expect_ok("a publish over slow links");
+    }
+
+    let (before, clients) = (term(&cluster).await, Clients::of(&cluster, &[0, 1, 2]));
+    let began = Instant::now();
+    let working = async {
+        // Even without a quorum, nodes accept tokens for five seconds.
+        while began.elapsed() < Duration::from_secs(6) {
+            clients.await_publishes().await;
+        }
+    };
+    clients.fail_no_request("round trips of 200 ms", working).await;
+    assert_eq!(term(&cluster).await, before);
+}
+
+/// Applies only `[cluster]`. A longer trust in tokens would hide failures.
+fn with_timers_of_runbook(setup: Setup) -> Setup {
+    let path = workspace().join("deploy/runbooks/cratekeeper-frequent-leader-changes.md");
+    let page = std::fs::read_to_string(path).expect("the runbook exists");
+    let block = page.split("```").find_map(|block| block.strip_prefix("toml"));
+    let settings: toml::Table = toml::from_str(block.expect("it has settings")).expect("TOML");
+
+    let timers = settings["cluster"].as_table().expect("a section");
+    timers
+        .iter()
+        .fold(setup, |setup, (key, time)| setup.set(&format!("cluster.{key}"), time.clone()))
 }
 
 async fn start(setup: Setup) -> Cluster {

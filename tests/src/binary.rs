@@ -7,8 +7,9 @@ use std::sync::OnceLock;
 
 use crate::cargo::Outcome;
 
-/// With this variable, the program ignores the developer's stored login, so no test can reach a real registry.
-pub(crate) const NO_LOGIN: [(&str, &str); 1] = [("CRATEKEEPER_NO_LOGIN", "1")];
+/// With these variables, the program ignores the developer's stored login and the machine's cloud role, so no test can reach a real service.
+pub(crate) const ISOLATION: [(&str, &str); 2] =
+    [("CRATEKEEPER_NO_LOGIN", "1"), ("AWS_EC2_METADATA_DISABLED", "true")];
 
 /// The `cratekeeper` to test: `CRATEKEEPER_BIN`, or the one that cargo has built for the tests.
 pub fn cratekeeper() -> PathBuf {

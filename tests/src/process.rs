@@ -7,7 +7,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{OnceLock, mpsc};
 use std::time::{Duration, Instant};
 
-use crate::binary::NO_LOGIN;
+use crate::binary::ISOLATION;
 use crate::wait::wait_for_within;
 
 /// The log of a very busy node may never be idle.
@@ -49,7 +49,7 @@ impl Process {
             .args(["--pdeathsig", "KILL", "--"])
             .arg(program)
             .args(arguments)
-            .envs(NO_LOGIN)
+            .envs(ISOLATION)
             .stdin(Stdio::null())
             .stdout(output)
             .stderr(errors);
