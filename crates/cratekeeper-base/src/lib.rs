@@ -31,6 +31,6 @@ pub use handles::Handles;
 pub use latest::{Freshness, Latest, Reading};
 pub use own_thread::on_own_thread;
 pub use patience::{patience, with_patience};
-pub use proxies::{Proxies, no_proxy_warning};
+pub use proxies::{Proxies, proxy_warning};
 pub use random::random_bytes;
 pub use sized_cache::SizedCache;

@@ -109,7 +109,7 @@ impl fmt::Display for ProxyRoute {
 }
 
 /// Returns a warning about a proxy's URL, or about entries of `NO_PROXY`, that HTTP clients silently ignore.
-pub fn no_proxy_warning() -> Option<String> {
+pub fn proxy_warning() -> Option<String> {
     invalid_url_warning().or_else(bypass_warning)
 }
 

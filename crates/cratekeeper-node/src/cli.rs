@@ -10,7 +10,7 @@ mod restore;
 use std::path::PathBuf;
 
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
-use cratekeeper_base::no_proxy_warning;
+use cratekeeper_base::proxy_warning;
 use cratekeeper_client::{Global, Node, Output, UnusableVolume, VERSION, print};
 use cratekeeper_cluster::{Failure, needs_another_volume};
 use cratekeeper_services::tasks::keep_running;
@@ -102,7 +102,7 @@ async fn serve(arguments: ServeArguments) -> anyhow::Result<()> {
     settings.apply_memory_budget();
     let ignored = ignored_settings(environment());
     let about_path = path_warning(&settings.http.public_url);
-    let others = [relative_store(&config), about_path, no_proxy_warning()];
+    let others = [relative_store(&config), about_path, proxy_warning()];
     for warning in ignored.into_iter().chain(others.into_iter().flatten()) {
         tracing::warn!("{warning}");
     }

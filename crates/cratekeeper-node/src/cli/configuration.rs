@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context, anyhow, bail};
 use clap::{Args, Subcommand};
 use cratekeeper_backup::{Archive, PlaceSettings};
-use cratekeeper_base::{no_proxy_warning, with_causes};
+use cratekeeper_base::{proxy_warning, with_causes};
 use cratekeeper_cluster::certificates::CertificateFacts;
 use cratekeeper_cluster::check_peer_certificate;
 use cratekeeper_domain::Format;
@@ -149,7 +149,7 @@ async fn check(arguments: CheckArguments, output: Output) -> anyhow::Result<()> 
 fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
     let mut warnings = ignored_settings(environment());
     warnings.extend(relative_store(config));
-    warnings.extend(no_proxy_warning());
+    warnings.extend(proxy_warning());
     warnings.extend(path_warning(&settings.http.public_url));
     if !sign_in_is_secure(&settings.http.public_url) {
         warnings.push("http.public_url is not HTTPS. Others on the network can read the tokens with which people sign in".to_owned());

@@ -240,7 +240,8 @@ pub(super) struct Cluster {
     pub(super) restore_from: Option<String>,
     /// Last event to restore: its sequence number, or a time (RFC 3339). Default: everything.
     pub(super) restore_until: Option<String>,
-    /// Interval between heartbeats of the leader, in milliseconds.
+    /// Interval between heartbeats of the leader, in milliseconds. Use the same value on all nodes, and several times the round-trip time
+    /// between voters. Reads fail if round trips take more than three quarters of it.
     pub(super) heartbeat_ms: u64,
     /// Minimum time without a heartbeat, in addition to `election_max_ms`, after which a node stands for election, in
     /// milliseconds.
