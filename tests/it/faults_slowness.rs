@@ -189,7 +189,6 @@ async fn distant_voters_fail_no_request_with_the_runbooks_timers() {
     assert_eq!(term(&cluster).await, before);
 }
 
-/// Applies only `[cluster]`. A longer trust in tokens would hide failures.
 fn with_timers_of_runbook(setup: Setup) -> Setup {
     let path = workspace().join("deploy/runbooks/cratekeeper-frequent-leader-changes.md");
     let page = std::fs::read_to_string(path).expect("the runbook exists");
