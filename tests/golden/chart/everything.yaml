@@ -41,6 +41,7 @@ data:
     format = "text"
     level = "info,cratekeeper_cluster=debug"
     [node]
+    ca_file = "/run/cratekeeper/outgoing-ca/ca.crt"
     data_dir = "/var/lib/cratekeeper"
     drain_finish_seconds = 45
     drain_linger_seconds = 15
@@ -69,8 +70,11 @@ data:
     session_hours = 10
     [tarballs]
     bucket = "crates"
+    checksums = false
+    encryption = "aws:kms"
     endpoint = "http://garage.storage.svc:3900"
     kind = "s3"
+    kms_key_id = "alias/crates"
     path_style = true
     prefix = "registry/one"
     region = "garage"
@@ -146,6 +150,7 @@ spec:
               type: RuntimeDefault
           imagePullSecrets:
             - name: pull
+          priorityClassName: "important"
           nodeSelector:
             disk: nvme
           tolerations:
@@ -166,6 +171,18 @@ spec:
               env:
                 - name: CRATEKEEPER_SERVER
                   value: https://crates.example.org
+                - name: HTTPS_PROXY
+                  value: http://proxy.example.org:3128
+                - name: HTTP_PROXY
+                  value: http://proxy.example.org:3128
+                - name: NO_PROXY
+                  value: localhost,127.0.0.1,::1,169.254.0.0/16,fd00:ec2::/32,.svc,.example.internal,crates.example.org,.corp.example
+                - name: SSL_CERT_FILE
+                  value: /run/cratekeeper/outgoing-ca/ca.crt
+                - name: SSL_CERT_DIR
+                  value: /etc/ssl/certs
+                - name: CRATEKEEPER_CA_FILE
+                  value: /run/cratekeeper/registry-ca/ca.crt
                 - name: CRATEKEEPER_TOKEN_FILE
                   value: /run/cratekeeper/admin/token
                 - name: CRATEKEEPER_TARBALLS__ACCESS_KEY_ID
@@ -173,8 +190,6 @@ spec:
                     secretKeyRef:
                       key: access-key-id
                       name: crates-s3
-                - name: CRATEKEEPER_CA_FILE
-                  value: /run/cratekeeper/registry-ca/ca.crt
                 - name: OTEL_EXPORTER_OTLP_ENDPOINT
                   value: http://collector.tracing.svc:4317
                 - name: CRATEKEEPER_NODE__NAME
@@ -206,6 +221,9 @@ spec:
                 - mountPath: /run/cratekeeper/s3
                   name: s3
                   readOnly: true
+                - mountPath: /run/cratekeeper/outgoing-ca
+                  name: outgoing-ca
+                  readOnly: true
                 - mountPath: /run/cratekeeper/registry-ca
                   name: registry-ca
                   readOnly: true
@@ -232,6 +250,12 @@ spec:
                 - key: secret-access-key
                   path: secret-access-key
                 secretName: crates-s3
+            - name: outgoing-ca
+              secret:
+                items:
+                - key: ca.crt
+                  path: ca.crt
+                secretName: company-ca
             - name: registry-ca
               secret:
                 items:
@@ -547,6 +571,7 @@ spec:
         example.org/tier: registry
         team: platform
       annotations:
+        checksum/s3: 52f43c4f0320cbcc6899b35c3f16457700e0f865250d1284d3b6c9236fdc8eab
         cratekeeper/config: |
           [cluster]
           admin_login = "root-of-crates"
@@ -569,6 +594,7 @@ spec:
           format = "text"
           level = "info,cratekeeper_cluster=debug"
           [node]
+          ca_file = "/run/cratekeeper/outgoing-ca/ca.crt"
           data_dir = "/var/lib/cratekeeper"
           drain_finish_seconds = 45
           drain_linger_seconds = 15
@@ -597,8 +623,11 @@ spec:
           session_hours = 10
           [tarballs]
           bucket = "crates"
+          checksums = false
+          encryption = "aws:kms"
           endpoint = "http://garage.storage.svc:3900"
           kind = "s3"
+          kms_key_id = "alias/crates"
           path_style = true
           prefix = "registry/one"
           region = "garage"
@@ -617,13 +646,12 @@ spec:
           [webhook.chat]
           format = "slack"
           url_file = "/run/cratekeeper/webhook-chat/url"
-        checksum/s3: 52f43c4f0320cbcc6899b35c3f16457700e0f865250d1284d3b6c9236fdc8eab
         example.org/scrape: "false"
     spec:
       serviceAccountName: "crates"
+      terminationGracePeriodSeconds: 120
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 120
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -635,6 +663,12 @@ spec:
       imagePullSecrets:
         - name: pull
       priorityClassName: "important"
+      nodeSelector:
+        disk: nvme
+      tolerations:
+        - effect: NoSchedule
+          key: dedicated
+          value: crates
       initContainers:
         - image: images.example.org/announce:1
           name: announce
@@ -684,6 +718,12 @@ spec:
                 secretKeyRef:
                   key: access-key-id
                   name: crates-s3
+            - name: HTTPS_PROXY
+              value: http://proxy.example.org:3128
+            - name: HTTP_PROXY
+              value: http://proxy.example.org:3128
+            - name: NO_PROXY
+              value: localhost,127.0.0.1,::1,169.254.0.0/16,fd00:ec2::/32,.svc,.example.internal,crates.example.org,.corp.example
             - name: OTEL_EXPORTER_OTLP_ENDPOINT
               value: http://collector.tracing.svc:4317
           envFrom:
@@ -768,6 +808,9 @@ spec:
             - mountPath: /run/cratekeeper/webhook-chat
               name: webhook-chat
               readOnly: true
+            - mountPath: /run/cratekeeper/outgoing-ca
+              name: outgoing-ca
+              readOnly: true
             - mountPath: /backups
               name: backups
         - image: images.example.org/sidecar:1
@@ -800,7 +843,7 @@ spec:
             secretName: "crates-s3"
             defaultMode: 288
             items:
-              - key: secret-access-key
+              - key: "secret-access-key"
                 path: secret-access-key
         - name: tls
           secret:
@@ -833,15 +876,15 @@ spec:
             - key: url
               path: url
             secretName: chat
+        - name: outgoing-ca
+          secret:
+            items:
+            - key: ca.crt
+              path: ca.crt
+            secretName: company-ca
         - name: backups
           persistentVolumeClaim:
             claimName: backups
-      nodeSelector:
-        disk: nvme
-      tolerations:
-        - effect: NoSchedule
-          key: dedicated
-          value: crates
       affinity:
         nodeAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -916,6 +959,7 @@ spec:
       type: RuntimeDefault
   imagePullSecrets:
     - name: pull
+  priorityClassName: "important"
   nodeSelector:
     disk: nvme
   tolerations:
@@ -931,10 +975,20 @@ spec:
       env:
         - name: CRATEKEEPER_SERVER
           value: https://crates.example.org
+        - name: HTTPS_PROXY
+          value: http://proxy.example.org:3128
+        - name: HTTP_PROXY
+          value: http://proxy.example.org:3128
+        - name: NO_PROXY
+          value: localhost,127.0.0.1,::1,169.254.0.0/16,fd00:ec2::/32,.svc,.example.internal,crates.example.org,.corp.example
+        - name: SSL_CERT_FILE
+          value: /run/cratekeeper/outgoing-ca/ca.crt
+        - name: SSL_CERT_DIR
+          value: /etc/ssl/certs
+        - name: CRATEKEEPER_CA_FILE
+          value: /run/cratekeeper/registry-ca/ca.crt
         - name: CRATEKEEPER_TOKEN_FILE
           value: /run/cratekeeper/admin/token
-        - name: SSL_CERT_FILE
-          value: /run/cratekeeper/ca/ca.crt
       resources:
         requests:
           cpu: 50m
@@ -949,8 +1003,11 @@ spec:
         - name: admin
           mountPath: /run/cratekeeper/admin
           readOnly: true
-        - mountPath: /run/cratekeeper/ca
-          name: ca
+        - mountPath: /run/cratekeeper/outgoing-ca
+          name: outgoing-ca
+          readOnly: true
+        - mountPath: /run/cratekeeper/registry-ca
+          name: registry-ca
           readOnly: true
   volumes:
     - name: admin
@@ -960,7 +1017,13 @@ spec:
         items:
           - key: "token"
             path: token
-    - name: ca
+    - name: outgoing-ca
+      secret:
+        items:
+        - key: ca.crt
+          path: ca.crt
+        secretName: company-ca
+    - name: registry-ca
       secret:
         items:
         - key: ca.crt
@@ -1015,6 +1078,7 @@ spec:
           type: RuntimeDefault
       imagePullSecrets:
         - name: pull
+      priorityClassName: "important"
       nodeSelector:
         disk: nvme
       tolerations:
@@ -1033,11 +1097,21 @@ spec:
           workingDir: /tmp
           env:
             - name: CRATEKEEPER_SERVER
-              value: "https://crates.example.org"
-            - name: CRATEKEEPER_TOKEN_FILE
-              value: /run/cratekeeper/docs/token
+              value: https://crates.example.org
+            - name: HTTPS_PROXY
+              value: http://proxy.example.org:3128
+            - name: HTTP_PROXY
+              value: http://proxy.example.org:3128
+            - name: NO_PROXY
+              value: localhost,127.0.0.1,::1,169.254.0.0/16,fd00:ec2::/32,.svc,.example.internal,crates.example.org,.corp.example
+            - name: SSL_CERT_FILE
+              value: /run/cratekeeper/outgoing-ca/ca.crt
+            - name: SSL_CERT_DIR
+              value: /etc/ssl/certs
             - name: CRATEKEEPER_CA_FILE
               value: /run/cratekeeper/registry-ca/ca.crt
+            - name: CRATEKEEPER_TOKEN_FILE
+              value: /run/cratekeeper/docs/token
             - name: HOME
               value: /tmp
             - name: CARGO_HOME
@@ -1060,8 +1134,11 @@ spec:
             - name: token
               mountPath: /run/cratekeeper/docs
               readOnly: true
-            - name: registry-ca
-              mountPath: /run/cratekeeper/registry-ca
+            - mountPath: /run/cratekeeper/outgoing-ca
+              name: outgoing-ca
+              readOnly: true
+            - mountPath: /run/cratekeeper/registry-ca
+              name: registry-ca
               readOnly: true
       volumes:
         - name: tmp
@@ -1074,12 +1151,18 @@ spec:
             items:
               - key: token
                 path: token
+        - name: outgoing-ca
+          secret:
+            items:
+            - key: ca.crt
+              path: ca.crt
+            secretName: company-ca
         - name: registry-ca
           secret:
-            secretName: "authority"
             items:
-              - key: ca.crt
-                path: ca.crt
+            - key: ca.crt
+              path: ca.crt
+            secretName: authority
 ---
 # Source: cratekeeper/templates/workers.yaml
 apiVersion: apps/v1
@@ -1129,6 +1212,7 @@ spec:
           type: RuntimeDefault
       imagePullSecrets:
         - name: pull
+      priorityClassName: "important"
       nodeSelector:
         disk: nvme
       tolerations:
@@ -1146,11 +1230,21 @@ spec:
           workingDir: /tmp
           env:
             - name: CRATEKEEPER_SERVER
-              value: "https://crates.example.org"
-            - name: CRATEKEEPER_TOKEN_FILE
-              value: /run/cratekeeper/sbom/token
+              value: https://crates.example.org
+            - name: HTTPS_PROXY
+              value: http://proxy.example.org:3128
+            - name: HTTP_PROXY
+              value: http://proxy.example.org:3128
+            - name: NO_PROXY
+              value: localhost,127.0.0.1,::1,169.254.0.0/16,fd00:ec2::/32,.svc,.example.internal,crates.example.org,.corp.example
+            - name: SSL_CERT_FILE
+              value: /run/cratekeeper/outgoing-ca/ca.crt
+            - name: SSL_CERT_DIR
+              value: /etc/ssl/certs
             - name: CRATEKEEPER_CA_FILE
               value: /run/cratekeeper/registry-ca/ca.crt
+            - name: CRATEKEEPER_TOKEN_FILE
+              value: /run/cratekeeper/sbom/token
             - name: HOME
               value: /tmp
           resources:
@@ -1171,8 +1265,11 @@ spec:
             - name: token
               mountPath: /run/cratekeeper/sbom
               readOnly: true
-            - name: registry-ca
-              mountPath: /run/cratekeeper/registry-ca
+            - mountPath: /run/cratekeeper/outgoing-ca
+              name: outgoing-ca
+              readOnly: true
+            - mountPath: /run/cratekeeper/registry-ca
+              name: registry-ca
               readOnly: true
       volumes:
         - name: tmp
@@ -1185,12 +1282,18 @@ spec:
             items:
               - key: token
                 path: token
+        - name: outgoing-ca
+          secret:
+            items:
+            - key: ca.crt
+              path: ca.crt
+            secretName: company-ca
         - name: registry-ca
           secret:
-            secretName: "authority"
             items:
-              - key: ca.crt
-                path: ca.crt
+            - key: ca.crt
+              path: ca.crt
+            secretName: authority
 ---
 # Source: cratekeeper/templates/workers.yaml
 apiVersion: networking.k8s.io/v1

@@ -133,7 +133,9 @@ metadata:
     helm.sh/chart: cratekeeper-VERSION
 spec:
   parentRefs:
-    - name: public
+    - group: gateway.networking.k8s.io
+      kind: Gateway
+      name: public
       namespace: gateways
   hostnames:
     - crates.example.org
@@ -144,8 +146,11 @@ spec:
             type: PathPrefix
             value: /
       backendRefs:
-        - name: "crates-cratekeeper"
+        - group: ""
+          kind: Service
+          name: "crates-cratekeeper"
           port: 443
+          weight: 1
       timeouts:
         request: 0s
 ---
@@ -276,9 +281,9 @@ spec:
           region = "eu-central-1"
     spec:
       serviceAccountName: "crates-cratekeeper"
+      terminationGracePeriodSeconds: 165
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 165
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -287,6 +292,8 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
+      nodeSelector:
+        pool: spot
       containers:
         -
           name: cratekeeper
@@ -416,8 +423,6 @@ spec:
           secret:
             secretName: "crates-cratekeeper-peer-tls"
             defaultMode: 288
-      nodeSelector:
-        pool: spot
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -748,9 +753,9 @@ spec:
           region = "eu-central-1"
     spec:
       serviceAccountName: "crates-cratekeeper"
+      terminationGracePeriodSeconds: 165
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 165
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch

@@ -242,9 +242,9 @@ spec:
           secret_access_key_file = "/run/cratekeeper/s3/secret-access-key"
     spec:
       serviceAccountName: "crates-cratekeeper"
+      terminationGracePeriodSeconds: 165
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 165
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -377,7 +377,7 @@ spec:
             secretName: "cratekeeper-s3"
             defaultMode: 288
             items:
-              - key: secret-access-key
+              - key: "secret-access-key"
                 path: secret-access-key
         - name: data-ephemeral
           emptyDir: {}

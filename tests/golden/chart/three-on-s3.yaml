@@ -211,7 +211,7 @@ spec:
       app.kubernetes.io/component: peers
   namespaceSelector:
     matchNames:
-      - registry
+      - "registry"
   endpoints:
     - port: ops
       path: /metrics
@@ -488,9 +488,9 @@ spec:
           secret_access_key_file = "/run/cratekeeper/s3/secret-access-key"
     spec:
       serviceAccountName: "crates-cratekeeper"
+      terminationGracePeriodSeconds: 165
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 165
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -626,7 +626,7 @@ spec:
             secretName: "cratekeeper-s3"
             defaultMode: 288
             items:
-              - key: AWS_SECRET_ACCESS_KEY
+              - key: "AWS_SECRET_ACCESS_KEY"
                 path: secret-access-key
         - name: peer-tls
           secret:

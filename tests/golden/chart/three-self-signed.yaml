@@ -233,9 +233,9 @@ spec:
           kind = "disk"
     spec:
       serviceAccountName: "crates-cratekeeper"
+      terminationGracePeriodSeconds: 165
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 165
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -670,9 +670,9 @@ spec:
           kind = "disk"
     spec:
       serviceAccountName: "crates-cratekeeper"
+      terminationGracePeriodSeconds: 165
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 165
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
