@@ -14,7 +14,7 @@ pub struct FeatureLevel {
 }
 
 /// Every level that this release supports, lowest first.
-pub const FEATURE_LEVELS: [FeatureLevel; 24] = [
+pub const FEATURE_LEVELS: [FeatureLevel; 25] = [
     FeatureLevel { level: 1, since: "0.1.0", allows: "what the first release knows" },
     FeatureLevel {
         level: 2,
@@ -126,6 +126,11 @@ pub const FEATURE_LEVELS: [FeatureLevel; 24] = [
         level: 24,
         since: "0.7.0",
         allows: "uploads of documentation that never replace a concurrent one, and CVE IDs and severity rules for crates",
+    },
+    FeatureLevel {
+        level: 25,
+        since: "0.7.0",
+        allows: "cookies for documentation that cannot be derived from events; events in the bucket",
     },
 ];
 
@@ -284,6 +289,9 @@ impl Feature {
 
     /// An older leader would call such a rule invalid, and reject every policy that keeps it.
     pub const CRATE_SEVERITY: Feature = Feature::at(24, "rules with `crate` and `severity` need");
+
+    /// The cookie for documentation needs a proof, so events can be saved in the bucket. An older node accepts the hash that events contain.
+    pub const DOCS_PROOF: Feature = Feature::at(25, "saving events in the bucket needs");
 }
 
 impl Feature {
