@@ -165,7 +165,7 @@ const CLUSTER_LAYERS: Layers = Layers {
         "api fitness net",
         "condition",
         "disk_condition read_lease",
-        "certificates clock disk_space identity",
+        "certificates clock cookie_key disk_space identity",
         "log_index running_time simulated_calls simulated_disk",
     ],
     upward: &[],

@@ -13,6 +13,7 @@ mod cluster;
 #[cfg(test)]
 mod cluster_tests;
 mod condition;
+mod cookie_key;
 mod delays;
 mod disk_condition;
 mod disk_space;

@@ -66,6 +66,7 @@ use crate::api::{
     Delay, DownloadersReader, DownloadsReader, Failure, NodeOptions, RaftOptions, StartError,
 };
 use crate::clock::millis;
+use crate::cookie_key::CookieKey;
 use crate::disk_condition::DiskCondition;
 use crate::identity::Identity;
 use crate::log_index::LogIndex;
@@ -164,6 +165,10 @@ impl Node {
 
     pub(crate) fn lease(&self) -> &ReadLease {
         &self.host.lease
+    }
+
+    pub(crate) fn cookie_key(&self) -> &CookieKey {
+        &self.host.cookie_key
     }
 
     /// See `Cluster::delay`.

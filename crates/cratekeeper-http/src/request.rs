@@ -9,6 +9,7 @@ pub mod confirmed;
 pub mod contact;
 pub mod cookies;
 pub(crate) mod credential;
+mod docs_cookie;
 pub mod downloader;
 pub mod extractors;
 pub mod job;

@@ -1,5 +1,7 @@
 //! Documentation in a registry that needs a sign-in. It has host names of its own, because its scripts come from the authors of crates.
 
+mod proof;
+
 use std::time::Duration;
 
 use cratekeeper_tests::{

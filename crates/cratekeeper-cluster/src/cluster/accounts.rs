@@ -29,6 +29,16 @@ impl Cluster {
         self.found(self.node.state().presented(hash)?)
     }
 
+    /// Returns a MAC of `hash` that only running nodes can compute. After [`Cluster::barrier`], this node uses the same key as the leader.
+    pub fn cookie_proof(&self, hash: &TokenHash) -> [u8; 32] {
+        self.node.cookie_key().sign(hash).into()
+    }
+
+    /// Compares `proof` with [`Cluster::cookie_proof`], in constant time.
+    pub fn is_cookie_proof(&self, hash: &TokenHash, proof: &[u8; 32]) -> bool {
+        self.node.cookie_key().sign(hash) == *proof
+    }
+
     pub fn token_owner(&self, token: &TokenId) -> Result<Option<Arc<Account>>, ReadError> {
         let state = self.node.state();
         match queries::token_owner(&state.live(), token)? {

@@ -197,7 +197,7 @@ impl Node {
                     index.map(|index| ReadIndex { index, has_lease: true })
                 } else {
                     tokio::select! {
-                        result = member.network.read_index(leader, &at, confirmation, deadline) => result,
+                        result = member.network.read_index(leader, &at, confirmation, self.cookie_key(), deadline) => result,
                         () = member.no_longer_led_by(leader) => Err(CallError::NotLeader(None)),
                     }
                 };

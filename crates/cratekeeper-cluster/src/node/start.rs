@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::api::{Failure, MembershipError, NodeOptions, Start, StartError};
+use crate::cookie_key::CookieKey;
 use crate::delays::Delays;
 use crate::disk_space;
 use crate::log_index::LogIndex;
@@ -116,6 +117,7 @@ impl Node {
             progress: stores.state.progress(),
             condition: reports.subscribe(),
             lease: ReadLease::new(LeaseTimeouts::new(options.raft.heartbeat)),
+            cookie_key: CookieKey::random(),
             delays: Arc::new(Delays::new(options.raft.election_min, options.raft.election_max)),
             room: health.watch_room(),
             invitations: watch::Sender::new(None),

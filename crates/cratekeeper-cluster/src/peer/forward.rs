@@ -20,6 +20,7 @@ use super::forward_encoding::{
 use super::host::{CallError, Change, Confirmation, LeaderSighting, NoQuorum, ReadIndex};
 use super::identity::stamped;
 use super::trace;
+use crate::cookie_key::CookieKey;
 use crate::log_index::LogIndex;
 use crate::raft_types::Member;
 use crate::raft_types::convert::member_from_pb;
@@ -112,18 +113,20 @@ impl PeerNetwork {
         }
     }
 
-    /// Asks the leader what this node must apply to see everything that any node has acknowledged before.
+    /// Asks the leader what this node must apply to see everything that any node has acknowledged before. Also adopts its cookie key.
     pub(crate) async fn read_index(
         &self,
         node: u64,
         at: &Member,
         confirmation: Confirmation,
+        cookie_key: &CookieKey,
         deadline: Instant,
     ) -> Result<ReadIndex, CallError<NoQuorum>> {
         use pb::read_index_reply::Outcome;
         let reply = self.call_read_index(node, at, confirmation, deadline).await?;
         match reply.outcome {
             Some(Outcome::Index(index)) => {
+                cookie_key.adopt(&reply.cookie_key);
                 Ok(ReadIndex { index: LogIndex(index), has_lease: reply.awaited.unwrap_or(true) })
             }
             Some(Outcome::NotLeader(leader)) => Err(not_leader(leader)),

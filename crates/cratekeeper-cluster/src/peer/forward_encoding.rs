@@ -12,6 +12,7 @@ use cratekeeper_wire::{
 use tokio::time::Instant;
 
 use super::host::{CallError, NoQuorum, ReadIndex};
+use crate::cookie_key::CookieKey;
 use crate::disk_condition::DiskCondition;
 use crate::raft_types::Member;
 use crate::raft_types::convert::{member_from_pb, member_to_pb};
@@ -132,15 +133,18 @@ pub(super) fn execute_reply_from_pb(
 
 pub(super) fn read_index_reply_to_pb(
     outcome: Result<ReadIndex, CallError<NoQuorum>>,
+    key: &CookieKey,
 ) -> pb::ReadIndexReply {
     use pb::read_index_reply::Outcome;
     let awaited = outcome.as_ref().ok().map(|answer| answer.has_lease);
+    // Only a confirmed leader shares its key, and only with a current member.
+    let cookie_key = outcome.as_ref().map(|_| key.to_bytes()).unwrap_or_default();
     let outcome = match outcome {
         Ok(answer) => Outcome::Index(answer.index.0),
         Err(CallError::NotLeader(leader)) => Outcome::NotLeader(not_leader_to_pb(leader)),
         Err(CallError::Failed(NoQuorum)) => Outcome::NoLeader(pb::Nothing {}),
     };
-    pb::ReadIndexReply { outcome: Some(outcome), awaited, heard_ms_ago: None, term: None }
+    pb::ReadIndexReply { outcome: Some(outcome), awaited, cookie_key, ..Default::default() }
 }
 
 pub(super) fn change_reply_to_pb(

@@ -17,6 +17,7 @@ use tonic::Status;
 
 use super::newest_vote::NewestVote;
 use super::reports::AppliedReport;
+use crate::cookie_key::CookieKey;
 use crate::delays::Delays;
 use crate::disk_space::Room;
 use crate::identity::Identity;
@@ -187,6 +188,7 @@ pub(crate) struct PeerHost {
     /// What this node reports about itself, apart from its progress.
     pub(crate) condition: watch::Receiver<AppliedReport>,
     pub(crate) lease: ReadLease,
+    pub(crate) cookie_key: CookieKey,
     pub(crate) delays: Arc<Delays>,
     /// Free space on this node's disk.
     pub(crate) room: watch::Receiver<Room>,

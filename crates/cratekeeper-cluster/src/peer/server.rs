@@ -347,7 +347,7 @@ impl Peer for PeerCalls {
         Ok(Response::new(pb::ReadIndexReply {
             heard_ms_ago: heard.and_then(|heard| heard.as_millis().try_into().ok()),
             term: Some(joined.vote().leader_id.term),
-            ..read_index_reply_to_pb(outcome)
+            ..read_index_reply_to_pb(outcome, &self.host.cookie_key)
         }))
     }
 
@@ -604,6 +604,7 @@ mod tests {
             stopping: CancellationToken::new(),
             joined: OnceLock::new(),
             receiving: Arc::default(),
+            cookie_key: crate::cookie_key::CookieKey::random(),
             predecessor: None.into(),
         });
         let serving = tokio::spawn(bound.serve(host.clone(), None));

@@ -157,6 +157,7 @@ async fn serve(tls: Option<Arc<PeerCertificates>>) -> Served {
         stopping: stopping.clone(),
         joined: OnceLock::new(),
         receiving: Arc::default(),
+        cookie_key: crate::cookie_key::CookieKey::random(),
         predecessor: None.into(),
     };
     tokio::spawn(bound.serve(Arc::new(host), tls));

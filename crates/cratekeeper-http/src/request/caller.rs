@@ -277,15 +277,15 @@ impl Caller {
 
     /// Identifies the reader of documentation by the cookie for it. Returns `None` if the reader must sign in again.
     pub async fn reading_docs(parts: &Parts, app: &Arc<App>) -> Result<Option<Caller>, ApiError> {
-        let hashes = cookies::docs_readers(&parts.headers);
-        if hashes.is_empty() {
+        let sent = cookies::docs_readers(&parts.headers);
+        if sent.is_empty() {
             return Ok(None);
         }
         if !tokens_are_known(app).await {
             return Err(unconfirmed());
         }
         let krate = krate_at(parts.uri.path());
-        let found = find_reader(app, &hashes, krate.as_ref()).await;
+        let found = find_reader(app, &sent, krate.as_ref()).await;
         match Caller::from_lookup(found.map_err(CredentialError::Unknown), parts, app) {
             Ok(caller) => Ok(Some(caller).filter(|caller| caller.authenticate().is_ok())),
             Err(error) if error.kind() == ErrorKind::Unauthenticated => Ok(None),

@@ -1,12 +1,13 @@
 //! The cookies with which a browser signs in. Only pages and documentation read them: the API reads the `Authorization` header.
 
-use cratekeeper_domain::{Checksum, TokenHash, TokenText};
-use cratekeeper_services::app::HttpSettings;
+use cratekeeper_domain::TokenText;
+use cratekeeper_services::app::{App, HttpSettings};
 use http::header::{COOKIE, SET_COOKIE};
 use http::{HeaderMap, HeaderValue};
 use url::{Host, Url};
 
 use crate::error::ApiError;
+use crate::request::docs_cookie::DocsCookie;
 
 /// A cookie for this host.
 pub struct Cookie {
@@ -27,8 +28,7 @@ pub const SIGNING_IN: Cookie =
 pub const LACKS_GROUPS: Cookie =
     Cookie { secure: "__Host-lacks-groups", plain: "cratekeeper-lacks-groups" };
 
-/// Lets the browser read documentation on its own host. The cookie contains only the hash under which nodes find the token or session, so it is
-/// worthless for everything else, and ends with them. Newer browsers do not let scripts set a cookie with this prefix.
+/// Lets the browser read documentation on its own host. Newer browsers do not let scripts set a cookie with this prefix.
 const DOCS: &str = "__Http-docs";
 
 /// How long a browser keeps a token: a working day.
@@ -58,29 +58,28 @@ pub fn sign_out(response: &mut HeaderMap, settings: &HttpSettings) -> Result<(),
 }
 
 /// Lets a browser that is signed in read documentation for this many seconds.
-pub fn admit_to_docs(
+pub async fn admit_to_docs(
     request: &HeaderMap,
     response: &mut HeaderMap,
-    settings: &HttpSettings,
+    app: &App,
     seconds: u64,
 ) -> Result<(), ApiError> {
-    let secret = SESSION.read(request, &settings.public_url);
-    let secret = TokenText::parse(secret.unwrap_or_default())?;
-    let hash = hex::encode(secret.hash().0);
-    set_docs_reader(response, settings, &hash, seconds)
+    let secret = SESSION.read(request, &app.settings.public_url);
+    let hash = TokenText::parse(secret.unwrap_or_default())?.hash();
+    let value = DocsCookie::issue(app, &hash).await?;
+    set_docs_reader(response, &app.settings, &value, seconds)
 }
 
-/// Returns the hashes of tokens and sessions with which the browser reads documentation. In older browsers, scripts in documentation can add cookies for
+/// Returns the cookies with which the browser reads documentation. In older browsers, scripts in documentation can add cookies for
 /// a part of it, and browsers send those first.
-pub(crate) fn docs_readers(headers: &HeaderMap) -> Vec<TokenHash> {
-    let hashes = values(headers, DOCS).filter_map(|hash| Checksum::parse(hash).ok());
-    hashes.map(|hash| TokenHash(hash.0)).collect()
+pub(super) fn docs_readers(headers: &HeaderMap) -> Vec<DocsCookie> {
+    values(headers, DOCS).filter_map(DocsCookie::parse).collect()
 }
 
 fn set_docs_reader(
     response: &mut HeaderMap,
     settings: &HttpSettings,
-    hash: &str,
+    value: &str,
     seconds: u64,
 ) -> Result<(), ApiError> {
     let Some(docs) = &settings.docs_url else {
@@ -88,7 +87,7 @@ fn set_docs_reader(
     };
     let domain = &docs.registry_host;
     let cookie = format!(
-        "{DOCS}={hash}; Domain={domain}; Path=/docs; Max-Age={seconds}; HttpOnly; SameSite=Lax; Secure"
+        "{DOCS}={value}; Domain={domain}; Path=/docs; Max-Age={seconds}; HttpOnly; SameSite=Lax; Secure"
     );
     append(response, &cookie)
 }
@@ -185,8 +184,8 @@ mod tests {
         let cookies = format!("{DOCS}=; {DOCS}=bad; {DOCS}={}; {DOCS}={own}", "0".repeat(64));
         let cookies = HeaderValue::from_str(&cookies);
         headers.insert(COOKIE, cookies.expect("a valid header"));
-        let found = docs_readers(&headers);
-        assert_eq!(found, [TokenHash([0; 32]), TokenHash([0x11; 32])]);
+        let found: Vec<_> = docs_readers(&headers).iter().map(|cookie| cookie.hash.0).collect();
+        assert_eq!(found, [[0; 32], [0x11; 32]]);
     }
 
     #[test]

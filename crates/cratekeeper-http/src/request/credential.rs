@@ -19,6 +19,7 @@ use crate::error::ApiError;
 use crate::limits::TOKEN_CONFIRMATION_TIME_MAX;
 use crate::request::authorization::{secret_in, token_in};
 use crate::request::cookies;
+use crate::request::docs_cookie::DocsCookie;
 use crate::request::job::session_of;
 
 /// Maximum number of tokens in [`HASHES`], enough for those in use at the same time.
@@ -80,19 +81,19 @@ pub(super) async fn find(app: &App, header: &HeaderValue) -> Result<KnownClient,
     Ok(KnownClient { presented, job: None })
 }
 
-/// Like [`find`], for a reader of documentation, who sends only the hash of a token or of the secret of a session. Scripts in documentation can add
+/// Like [`find`], for a reader of documentation, who sends only a cookie. Scripts in documentation can add
 /// others, even that of an account of their author. So this prefers one that can read the documentation.
 pub(super) async fn find_reader(
     app: &App,
-    hashes: &[TokenHash],
+    sent: &[DocsCookie],
     krate: Option<&CanonicalName>,
 ) -> Result<KnownClient, ApiError> {
     let known = || -> Result<Vec<PresentedCredential>, ReadError> {
-        hashes.iter().map(|hash| app.cluster.token(hash)).filter_map(Result::transpose).collect()
+        sent.iter().map(|cookie| cookie.verify(app)).filter_map(Result::transpose).collect()
     };
     let mut found = known()?;
     if found.is_empty() {
-        // Another node may have just issued it.
+        // Another node may have just issued it, perhaps with the key of a new leader.
         catch_up(app).await?;
         found = known()?;
     }
@@ -138,8 +139,8 @@ pub(crate) fn known_credential(app: &App, headers: &HeaderMap) -> Option<TokenHa
     let (hash, presented) = match headers.get(AUTHORIZATION).cloned().or_else(cookie) {
         Some(header) => find_now(app, &header)?,
         None => {
-            let mut hashes = cookies::docs_readers(headers).into_iter();
-            hashes.find_map(|hash| Some((hash, app.cluster.token(&hash).ok()??)))?
+            let mut sent = cookies::docs_readers(headers).into_iter();
+            sent.find_map(|cookie| Some((cookie.hash, cookie.verify(app).ok()??)))?
         }
     };
     grant_now(app, &presented, &app.cluster.access()).ok()?;

@@ -77,7 +77,8 @@ fn without_sign(parts: &Parts) -> Option<String> {
 
 fn sign_in(parts: &Parts, app: &App) -> Result<Response, ApiError> {
     let public_url = &app.settings.public_url;
-    if without_sign(parts).is_some() {
+    // Each admission adds a sign. A second one is allowed, because the key for cookies may have changed right after the first.
+    if without_sign(parts).is_some_and(|address| address.ends_with(SIGNED_IN)) {
         return Err(ApiError::forbidden(format!(
             "your browser does not send the cookie for documentation. Allow cookies of {public_url}, and open this page again"
         )));

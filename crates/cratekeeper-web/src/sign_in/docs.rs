@@ -11,11 +11,11 @@ use http::header::REFRESH;
 use crate::visit::{AnyVisit, Visit};
 
 pub(crate) async fn read_docs(AnyVisit(visit): AnyVisit) -> Response {
-    visit.respond(admit(&visit))
+    visit.respond(admit(&visit).await)
 }
 
 /// Sets the cookie, and leads the browser back to the documentation that it has asked for.
-fn admit(visit: &Visit) -> Result<Response, ApiError> {
+async fn admit(visit: &Visit) -> Result<Response, ApiError> {
     let settings = &visit.app.settings;
     let wanted = visit.parameter("to").unwrap_or_default();
     let docs = settings.docs_url.as_ref();
@@ -29,7 +29,7 @@ fn admit(visit: &Visit) -> Result<Response, ApiError> {
     docs.query_pairs_mut().append_key_only(SIGNED_IN);
     let mut response = format!("Continue at {docs}").into_response();
     let headers = response.headers_mut();
-    admit_to_docs(&visit.headers, headers, settings, seconds)?;
+    admit_to_docs(&visit.headers, headers, &visit.app, seconds).await?;
     // Browsers block redirects from the form of a sign-in to another host.
     let refresh = HeaderValue::from_str(&format!("0;url={docs}"));
     let refresh =

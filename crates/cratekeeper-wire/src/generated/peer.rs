@@ -1428,6 +1428,9 @@ pub struct ReadIndexReply {
     /// Term of the newest vote that this node knows.
     #[prost(uint64, optional, tag = "6")]
     pub term: ::core::option::Option<u64>,
+    /// With `index`: the secret key for the cookies of documentation. Never store or log it. Empty before release 0.7.
+    #[prost(bytes = "bytes", tag = "7")]
+    pub cookie_key: ::prost::bytes::Bytes,
     #[prost(oneof = "read_index_reply::Outcome", tags = "1, 2, 3")]
     pub outcome: ::core::option::Option<read_index_reply::Outcome>,
 }
