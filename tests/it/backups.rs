@@ -1,8 +1,11 @@
 //! Backups restore everything after a total loss, and a backup that was changed is rejected.
 
 mod bad_entries;
+mod bucket_packages;
 mod corrupt_volumes;
+mod losses;
 mod lost_files;
+mod refills;
 
 use std::path::{Path, PathBuf};
 use std::time::Instant;

@@ -28,7 +28,7 @@ pub struct Position {
 pub struct PackagesAt {
     /// Such as `disk /var/lib/cratekeeper/tarballs`.
     pub location: String,
-    /// Whether backups contain the packages. Those in a bucket stay there.
+    /// Whether backups contain the packages by default. Those in a bucket are copied only on request.
     pub in_backups: bool,
 }
 

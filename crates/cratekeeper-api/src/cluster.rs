@@ -46,6 +46,20 @@ pub struct ClusterStatus {
     pub members: Vec<Member>,
     /// Null if this node has no automatic backups.
     pub backup: Option<LastBackup>,
+    /// Missing before release 0.7.
+    pub at_risk: Option<DataAtRisk>,
+}
+
+/// What a loss would cost now. It counts only what `backup.to` and `backup.events_in_bucket` contained up to a minute ago, and does not affect
+/// `health`.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DataAtRisk {
+    /// Loss of packages if the blob storage is lost: `nothing`, `partial` (any after some event), `everything` or `unknown`.
+    pub blob_storage: String,
+    /// Loss of events if all data directories are lost, with the same values. Includes packages that are stored there.
+    pub volumes: String,
+    /// Both in one line, with reasons and assumptions.
+    pub summary: String,
 }
 
 /// Newest automatic backup. Up to a minute old.

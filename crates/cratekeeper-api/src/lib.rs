@@ -64,8 +64,8 @@ pub use bundles::{
     ExportablePackage, OfferedFile,
 };
 pub use cluster::{
-    ClusterStatus, Invitation, InvitationResponse, LastBackup, Leader, Member, SnapshotTaken,
-    Successor,
+    ClusterStatus, DataAtRisk, Invitation, InvitationResponse, LastBackup, Leader, Member,
+    SnapshotTaken, Successor,
 };
 pub use crates::{
     ChangedCrate, Crate, CrateSettings, CratesIoCrate, NewSettings, PageMeta, SearchResults,

@@ -2,7 +2,10 @@
 //! gets its name.
 
 use std::collections::{HashMap, HashSet};
+use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -10,6 +13,7 @@ use bytes::Bytes;
 use cratekeeper_base::with_causes;
 use cratekeeper_client::backup_api::BackupApi;
 use cratekeeper_client::{in_time, status};
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Checksum, ContentDigest, ObjectId, format_size};
 use cratekeeper_formats::image::hash::ContentHasher;
 use cratekeeper_store::spool::Spool;
@@ -43,10 +47,35 @@ pub struct CopySpace {
     pub reserve_bytes: u64,
 }
 
+/// How much has been copied so far. Bytes count while they arrive, because one file can take minutes.
+#[derive(Debug, Default)]
+pub struct CopyProgress {
+    files: AtomicU64,
+    bytes: AtomicU64,
+}
+
+impl CopyProgress {
+    pub(crate) fn add_file(&self) {
+        self.files.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(crate) fn add_bytes(&self, bytes: u64) {
+        self.bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+}
+
+impl fmt::Display for CopyProgress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [files, bytes] = [&self.files, &self.bytes].map(|it| it.load(Ordering::Relaxed));
+        write!(f, "{} and {} copied", counted(files, "file"), format_size(bytes))
+    }
+}
+
 pub(crate) struct Copies {
     from: Origin,
     to: Store,
     space: CopySpace,
+    pub(crate) progress: Arc<CopyProgress>,
 }
 
 /// What became of some packages.
@@ -84,7 +113,7 @@ impl Copies {
         space.spool = to.incoming().unwrap_or(space.spool);
         let created = tokio::fs::create_dir_all(&space.spool).await;
         created.with_context(|| format!("cannot create {}", space.spool.display()))?;
-        Ok(Copies { from, to, space })
+        Ok(Copies { from, to, space, progress: Arc::default() })
     }
 
     /// Copies what the destination does not have yet. Packages can share a file or a layer, which is then copied once.
@@ -127,6 +156,7 @@ impl Copies {
         while let Some((needed, copied)) = copies.next().await {
             match copied {
                 Ok(bytes) => {
+                    self.progress.add_file();
                     all.packages += 1;
                     all.bytes += bytes;
                 }
@@ -173,6 +203,15 @@ impl Copies {
 
     /// Returns the size of the copy.
     async fn copy_one(&self, needed: &NeededTarball) -> Result<u64, Failed> {
+        // A bucket may lack a mirrored crate. Reading it would fire the alert about lost files.
+        if let (Origin::Store(store), Place::Tarball(checksum)) = (&self.from, &needed.place)
+            && needed.is_public
+            && !store.is_directory()
+            && matches!(store.contains(checksum).await, Ok(false))
+        {
+            return Err(Failed::Absent);
+        }
+
         let mut transfers = 1;
         let copied = loop {
             let copied = match needed.place {
@@ -206,6 +245,7 @@ impl Copies {
             Origin::Store(store) if store.is_directory() => {
                 let file = store.file(&checksum).await?.ok_or(Failed::Absent)?;
                 let bytes = store.size(&checksum).await?.ok_or(Failed::Absent)?;
+                self.progress.add_bytes(bytes);
                 return self.put(checksum, file, bytes).await;
             }
             Origin::Store(store) => Pieces::Store(store.read(&checksum).await?.1),
@@ -218,6 +258,7 @@ impl Copies {
         };
         let mut spool = Spool::new(&self.space.spool);
         while let Some(piece) = pieces.next().await? {
+            self.progress.add_bytes(piece.len() as u64);
             spool.write(&piece).await.map_err(failed)?;
         }
         let spooled = spool.finish().await.map_err(failed)?;
@@ -245,6 +286,7 @@ impl Copies {
         let mut hasher = ContentHasher::like(&digest);
         while let Some(piece) = pieces.next().await? {
             hasher.update(&piece);
+            self.progress.add_bytes(piece.len() as u64);
             writer.write(piece).await?;
         }
         if hasher.finish() != digest {

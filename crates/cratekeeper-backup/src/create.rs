@@ -2,6 +2,7 @@
 //! at the end of the manifest. Segments that the manifest does not list are unused files, whose names never collide with new ones.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
@@ -17,7 +18,7 @@ use time::OffsetDateTime;
 use tokio::time::timeout;
 
 use crate::archive::Archive;
-use crate::copies::CopySpace;
+use crate::copies::{CopyProgress, CopySpace};
 use crate::last_uses::copy_last_uses;
 use crate::metadata::MetadataArchive;
 use crate::packages::{AddedPackages, Additions, PackageArchive};
@@ -47,7 +48,10 @@ pub struct CreateOptions {
     pub take_over: bool,
     /// Copy the packages, too, if the registry keeps them in a directory.
     pub packages: bool,
+    /// With `packages`: also copy them from a bucket.
+    pub bucket_packages: bool,
     pub space: CopySpace,
+    pub copied: Arc<CopyProgress>,
 }
 
 /// Result of a backup.
@@ -62,7 +66,7 @@ pub struct CreatedBackup {
     pub tarballs: Option<CheckedTarballs>,
     /// Where the registry keeps its packages, if that is known.
     pub packages_at: Option<PackagesAt>,
-    /// `None` if the backup does not contain them.
+    /// `None` if this run did not copy them.
     pub packages: Option<AddedPackages>,
 }
 
@@ -109,9 +113,10 @@ pub async fn create(
     let mut backup = Backup::new(source, record_store, &options, progress, archive);
     let with_packages = match &position.packages {
         _ if !options.packages => Some(false),
-        at => at.as_ref().map(|at| at.in_backups),
+        Some(at) if at.in_backups || options.bucket_packages => Some(true),
+        _ => None,
     };
-    // If the source does not know where the packages are, those in the backup stay.
+    // Unless packages are turned off, a run that copies none keeps those in the backup.
     if let Some(has_packages) = with_packages {
         let until = has_packages.then_some(backup.manifest.packages_until.unwrap_or(0));
         backup.manifest.set_packages_until(until);
@@ -342,6 +347,7 @@ impl<'a> Backup<'a> {
         let until = self.manifest.last_sequence;
         let mut additions =
             Additions::begin(self.source, packages, after, until, &self.options.space).await?;
+        additions.copies.progress = Arc::clone(&self.options.copied);
         if additions.has_import() {
             // An import stores crates after their events, so a backup in between could not find them.
             Box::pin(additions.copy_omitted(after)).await?;
@@ -349,7 +355,7 @@ impl<'a> Backup<'a> {
 
         let mut saved_at = Instant::now();
         while !additions.is_complete() {
-            self.progress.store(additions.reached(), Ordering::Relaxed);
+            self.progress.store(additions.position(), Ordering::Relaxed);
             let mut copying = Box::pin(additions.copy_next());
             loop {
                 let left = SAVED_EVERY.saturating_sub(saved_at.elapsed());
@@ -364,6 +370,7 @@ impl<'a> Backup<'a> {
             drop(copying);
             self.manifest.set_packages_until(Some(additions.reached()));
         }
+        self.progress.store(until, Ordering::Relaxed);
 
         let found = MetadataArchive::open(self.record_store).await?;
         let metadata = found.unwrap_or_else(|| MetadataArchive::empty(self.record_store));

@@ -1,4 +1,4 @@
-//! Backups: the history in immutable segments in a directory or an S3 bucket, and the packages if the registry keeps them in a directory. A
+//! Backups: the history in immutable segments in a directory or an S3 bucket, and optionally the packages. A
 //! backup can be created from a cluster or from the volume of a stopped node. It can be verified without either, and restored to an empty data
 //! directory. The stored format is in `cratekeeper_wire::backup`.
 
@@ -14,6 +14,7 @@ mod packages;
 mod place;
 mod reservation;
 mod restore;
+mod risk;
 mod schedule;
 mod source;
 mod status;
@@ -21,12 +22,13 @@ mod tarballs;
 mod verify;
 
 pub use archive::Archive;
-pub use copies::CopySpace;
+pub use copies::{CopyProgress, CopySpace};
 pub use create::{CreateOptions, CreatedBackup, create};
 pub use metadata::{is_metadata_name, list_metadata};
 pub use packages::{RestoredPackages, restore_packages};
 pub use place::{PlaceSettings, place};
 pub use restore::{Target, Until, order, target};
+pub use risk::StorageLayout;
 pub use schedule::{BackupSettings, run_scheduled_backups};
 pub use source::{Source, packages_at, read_record};
 pub use status::{BackupStatus, BackupStatusCache};

@@ -145,7 +145,9 @@ async fn copy(
     {
         return Ok(false);
     }
+    objects.progress.add_bytes(content.len() as u64);
     to.put(&path_of(name)?, seal(content).await?).await?;
+    objects.progress.add_file();
     Ok(true)
 }
 

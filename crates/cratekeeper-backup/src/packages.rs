@@ -1,5 +1,5 @@
 //! Packages in a backup. If a registry keeps its packages in a directory, its backup gets them, too. They are in a store of its own with the same
-//! layout, which keeps everything that was ever copied there. Packages in a bucket stay there.
+//! layout, which keeps everything that was ever copied there. Packages in a bucket are copied only on request.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -124,6 +124,11 @@ impl PackageArchive {
         Ok(Some(PackageArchive::at(record_store).await?))
     }
 
+    /// Like [`PackageArchive::find`], with a single request.
+    pub(crate) async fn exists(record_store: &RecordStore) -> anyhow::Result<bool> {
+        Ok(record_store.content(CLAIM).await?.is_some_and(|claim| claim == OWNER))
+    }
+
     pub(crate) async fn create(record_store: &RecordStore) -> anyhow::Result<PackageArchive> {
         let created = record_store.put(CLAIM, OWNER.into()).await;
         created.context("cannot create a place for packages in the backup")?;
@@ -224,32 +229,40 @@ impl<'a> Additions<'a> {
         self.until <= self.after
     }
 
+    /// Returns the last event whose packages were looked for.
+    pub(crate) fn position(&self) -> u64 {
+        self.after
+    }
+
     pub(crate) fn has_import(&self) -> bool {
         self.removals.has_import
     }
 
     /// Copies what earlier backups can have omitted up to this event: mirrored crates, and the retractions of removed Go versions.
     pub(crate) async fn copy_omitted(&mut self, until: u64) -> anyhow::Result<()> {
-        let (mut files, mut batches) = (Vec::new(), self.source.records(0, until));
-        while let Some(batch) = batches.recv().await {
-            let needed = self.removals.lasting(&batch?)?.into_iter();
-            files.extend(needed.filter(|it| it.is_mirrored_crate() || it.may_retract()));
-        }
+        for after in (0..until).step_by(EVENTS_PER_PAGE as usize) {
+            let mut files = self.list_needed(after, until.min(after + EVENTS_PER_PAGE)).await?;
+            files.retain(|it| it.is_mirrored_crate() || it.may_retract());
 
-        let copied = self.copies.copy(files).await?;
-        self.added.packages += copied.packages;
-        self.added.bytes += copied.bytes;
+            let copied = self.copies.copy(files).await?;
+            self.added.packages += copied.packages;
+            self.added.bytes += copied.bytes;
+        }
         Ok(())
+    }
+
+    async fn list_needed(&self, after: u64, until: u64) -> anyhow::Result<Vec<NeededTarball>> {
+        let (mut needed, mut batches) = (Vec::new(), self.source.records(after, until));
+        while let Some(batch) = batches.recv().await {
+            needed.extend(self.removals.lasting(&batch?)?);
+        }
+        Ok(needed)
     }
 
     /// Copies the packages of the next events.
     pub(crate) async fn copy_next(&mut self) -> anyhow::Result<()> {
         let end = self.until.min(self.after.saturating_add(EVENTS_PER_PAGE));
-        let mut needed = Vec::new();
-        let mut batches = self.source.records(self.after, end);
-        while let Some(batch) = batches.recv().await {
-            needed.extend(self.removals.lasting(&batch?)?);
-        }
+        let needed = self.list_needed(self.after, end).await?;
         let copied = self.copies.copy(needed).await?;
         self.added.packages += copied.packages;
         self.added.bytes += copied.bytes;

@@ -2,16 +2,19 @@
 //! themselves the leader do no harm, because the manifest is replaced conditionally.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn};
 use cratekeeper_store::{RecordStore, Store};
+use cratekeeper_wire::backup::Manifest;
 use futures::future::BoxFuture;
 use time::OffsetDateTime;
+use tokio::time::timeout;
 
 use crate::archive::Archive;
-use crate::copies::CopySpace;
+use crate::copies::{CopyProgress, CopySpace};
 use crate::create::{CreateOptions, CreatedBackup, create};
 use crate::place::PlaceSettings;
 use crate::source::Source;
@@ -19,6 +22,8 @@ use crate::tarballs::CheckTarballs;
 
 /// Delay after a failure, unless the next backup is due earlier.
 const RETRY_DELAY: Duration = Duration::from_secs(60);
+/// How often a long backup logs its progress.
+const LOGGED_EVERY: Duration = Duration::from_secs(60);
 const MISSING_LISTED_MAX: usize = 10;
 
 #[derive(Clone)]
@@ -27,6 +32,8 @@ pub struct BackupSettings {
     pub every: Duration,
     /// Whether backups contain the packages, if these are in a directory.
     pub packages: bool,
+    /// Whether backups contain the packages, if these are in a bucket.
+    pub bucket_packages: bool,
     /// Space that must stay free in a directory with backups. This node may need the same disk.
     pub reserve_bytes: u64,
 }
@@ -62,6 +69,30 @@ struct ScheduledBackups<'a> {
     settings: BackupSettings,
 }
 
+impl ScheduledBackups<'_> {
+    async fn back_up(&self) -> anyhow::Result<CreatedBackup> {
+        let BackupSettings { every, packages, bucket_packages, reserve_bytes, .. } = self.settings;
+        let (sequence, copied) = (AtomicU64::new(0), Arc::new(CopyProgress::default()));
+        let options = CreateOptions {
+            check: CheckTarballs::New,
+            every,
+            take_over: false,
+            packages,
+            bucket_packages,
+            space: CopySpace { spool: self.spool.clone(), reserve_bytes },
+            copied: Arc::clone(&copied),
+        };
+
+        let mut creating = Box::pin(create(&self.source, &self.record_store, options, &sequence));
+        loop {
+            if let Ok(created) = timeout(LOGGED_EVERY, creating.as_mut()).await {
+                return created;
+            }
+            tracing::info!(?sequence, progress = %copied, "backup in progress");
+        }
+    }
+}
+
 impl LeaderTask for ScheduledBackups<'_> {
     fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
         (cluster.is_leader() && cluster.readiness().ready).then(|| cluster.time_ms())
@@ -69,23 +100,19 @@ impl LeaderTask for ScheduledBackups<'_> {
 
     fn run(&mut self, turn: LeaderTurn) -> BoxFuture<'_, Duration> {
         Box::pin(async move {
-            let BackupSettings { every, packages, reserve_bytes, .. } = self.settings;
+            let BackupSettings { every, bucket_packages, .. } = self.settings;
             if turn.is_first
-                && let Some(last) = last_success(self.cluster, &self.record_store).await
+                && let Some(manifest) = find_own_manifest(self.cluster, &self.record_store).await
+                && let Some(last) = manifest.succeeded_at()
             {
                 succeeded_at(last);
-                return remaining(every, OffsetDateTime::now_utc() - last);
+                // The key may have been turned on just now.
+                if !bucket_packages || manifest.packages_until == Some(manifest.last_sequence) {
+                    return remaining(every, OffsetDateTime::now_utc() - last);
+                }
             }
 
-            let space = CopySpace { spool: self.spool.clone(), reserve_bytes };
-            let options = CreateOptions {
-                check: CheckTarballs::New,
-                every,
-                take_over: false,
-                packages,
-                space,
-            };
-            match create(&self.source, &self.record_store, options, &AtomicU64::new(0)).await {
+            match self.back_up().await {
                 Ok(created) => {
                     log_created(&created, &self.record_store);
                     every
@@ -101,10 +128,10 @@ impl LeaderTask for ScheduledBackups<'_> {
 }
 
 /// Ignores errors and backups of another cluster, because the next backup reports these problems.
-async fn last_success(cluster: &Cluster, record_store: &RecordStore) -> Option<OffsetDateTime> {
+async fn find_own_manifest(cluster: &Cluster, record_store: &RecordStore) -> Option<Manifest> {
     let manifest = Archive::find(record_store).await.ok()??.manifest;
     let is_ours = manifest.owner.history == cluster.history().ok()?.history;
-    manifest.succeeded_at().filter(|_| is_ours)
+    is_ours.then_some(manifest)
 }
 
 /// Returns the time until the next backup. A negative age of the last one comes from a wrong clock.

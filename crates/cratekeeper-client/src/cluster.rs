@@ -201,6 +201,9 @@ fn show(status: &ClusterStatus) {
     if let Some(backup) = &status.backup {
         line(format!("backup    {}", last_backup(backup)));
     }
+    if let Some(at_risk) = &status.at_risk {
+        line(format!("at risk   {}", at_risk.summary));
+    }
     line("");
     table(
         ["NODE", "NAME", "ADDRESS", "ROLE", "RELEASE", "READY", "SEQUENCE", "LAG"],

@@ -9,6 +9,7 @@ mod in_use;
 pub(crate) mod open_files;
 mod ops;
 mod purge;
+mod refill_claim;
 mod removal;
 mod restoring;
 mod signals;
@@ -36,6 +37,7 @@ use cratekeeper_services::listen::{ListenSettings, Listener, OpenConnections};
 use cratekeeper_services::tasks::{Task, keep_running};
 use cratekeeper_web::PageState;
 use metrics_exporter_prometheus::PrometheusHandle;
+pub(crate) use refill_claim::claim_for_refill;
 pub(crate) use restoring::{StorePlace, claim_for, founding_admin};
 pub(crate) use signals::Stop;
 pub(crate) use store::TakeOver;
@@ -133,7 +135,7 @@ impl Node {
             "node started"
         );
 
-        let backup_status = Arc::new(BackupStatusCache::new(settings.backup.as_ref()));
+        let backup_status = Arc::new(backup_status_cache(&settings));
         let yielding_cache = cache.as_deref().and_then(CacheSpace::on_data_volume);
         let app = new_app(&settings, &cluster, store, yielding_cache.clone());
         let drain = Arc::new(Drain::new(cluster.clone(), settings.drain));
@@ -300,7 +302,7 @@ pub(crate) async fn simulate(
     let cluster = Cluster::start(node_options(&settings, &store, restore)?).await?;
     let app = new_app(&settings, &cluster, store, None);
     let tasks = start_leader_tasks(&app, &settings);
-    let backups = Arc::new(BackupStatusCache::new(None));
+    let backups = Arc::new(BackupStatusCache::default());
     let router = router(PageState::new(app.clone(), backups.clone()), backups, stop.clone());
     let serving = listener.serve(router, stop);
     tokio::spawn(async move {
@@ -357,6 +359,11 @@ pub(crate) async fn record_stop(app: &App) {
 fn uploads_max(settings: &Settings) -> usize {
     let of_images = settings.http.images.map_or(0, |_| IMAGE_UPLOADS_MAX);
     settings.http.publish_in_flight_max + of_images
+}
+
+fn backup_status_cache(settings: &Settings) -> BackupStatusCache {
+    let layout = settings.storage_layout();
+    BackupStatusCache::new(settings.backup.clone(), settings.events_in_bucket, layout)
 }
 
 fn ops_settings(settings: &Settings) -> ListenSettings {

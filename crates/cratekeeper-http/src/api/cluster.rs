@@ -42,8 +42,8 @@ pub(crate) async fn status(
     _operator: Operator,
 ) -> Result<Json<api::ClusterStatus>, ApiError> {
     let (status, verdict) = examine(&app).await?;
-    let backup = backups.status(&status.history).await;
-    let mut status = status_to_api(status, verdict, &app.store, backup);
+    let (backup, at_risk) = backups.status(&status, &app.store).await;
+    let mut status = status_to_api(status, verdict, &app.store, backup, at_risk);
     status.problem = app.cluster.missing_voters();
     Ok(Json(status))
 }
@@ -166,6 +166,7 @@ fn status_to_api(
     verdict: HealthReport,
     store: &Store,
     backup: Option<BackupStatus>,
+    at_risk: api::DataAtRisk,
 ) -> api::ClusterStatus {
     api::ClusterStatus {
         health: Some(verdict.health.as_str().to_owned()),
@@ -192,6 +193,7 @@ fn status_to_api(
             sequence: backup.sequence,
             problem: backup.problem,
         }),
+        at_risk: Some(at_risk),
     }
 }
 

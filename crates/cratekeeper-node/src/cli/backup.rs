@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
 use cratekeeper_backup::{
-    Archive, CheckTarballs, CopySpace, CreateOptions, CreatedBackup, PlaceSettings, Source,
-    VerifiedBackup, create, place, verify,
+    Archive, CheckTarballs, CopyProgress, CopySpace, CreateOptions, CreatedBackup, PlaceSettings,
+    Source, VerifiedBackup, create, place, verify,
 };
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::BackupApi;
@@ -33,6 +33,8 @@ use crate::serve::open_store;
 /// Assumed maximum interval between backups that are not made by the cluster itself.
 const MANUAL_BACKUP_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 const BAR_REFRESH: Duration = Duration::from_millis(100);
+/// How often the progress is printed without a terminal.
+const LOGGED_EVERY: Duration = Duration::from_secs(10);
 const MISSING_LISTED_MAX: usize = 50;
 /// Space that stays free at the location of a backup. With less than half of it, a node on the same disk is not ready.
 const RESERVE_BYTES: u64 = 512 * 1024 * 1024;
@@ -86,6 +88,9 @@ pub(super) struct CreateArguments {
     /// Back up only the events, even if the registry keeps its packages in a directory. Use this if something else backs up that directory.
     #[arg(long)]
     without_packages: bool,
+    /// Copy the packages even if the registry keeps them in a bucket. The first run copies all of them, and later runs only new ones.
+    #[arg(long, conflicts_with = "without_packages")]
+    bucket_packages: bool,
     /// Continue the backup of another cluster that used this location recently. That cluster must be permanently gone.
     #[arg(long)]
     take_over_place: bool,
@@ -148,8 +153,15 @@ async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Resu
         }
     };
 
-    let until = source.position(0).await?.head.sequence;
-    let progress = Progress::show("backing up", known, until)?;
+    let position = source.position(0).await?;
+    ensure!(
+        position.packages.is_some() || !arguments.bucket_packages,
+        "cannot copy the packages: their location is unknown. Upgrade the registry, or add --config for a stopped node"
+    );
+    let (until, copied) = (position.head.sequence, Arc::new(CopyProgress::default()));
+    let mut progress = Progress::show("backing up", known, until)?;
+    // Other backups stay quiet, because cron mails their output.
+    progress.add_files(copied.clone(), arguments.bucket_packages);
     let options = CreateOptions {
         check: arguments.check_tarballs,
         every: match source {
@@ -159,6 +171,8 @@ async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Resu
         },
         take_over: arguments.take_over_place,
         packages: !arguments.without_packages,
+        bucket_packages: arguments.bucket_packages,
+        copied,
         space: CopySpace { spool: std::env::temp_dir(), reserve_bytes: RESERVE_BYTES },
     };
     let created = create(&source, &record_store, options, &progress.at).await?;
@@ -232,7 +246,7 @@ async fn verify_one(arguments: VerifyArguments, global: &Global) -> anyhow::Resu
         && !packages.missing.is_empty()
     {
         bail!(
-            "the events are complete, but {} missing from the backup or corrupt there. If no backup is in progress, delete those that are corrupt (their names in `packages` contain the checksum), and run `cratekeeper backup create --check-tarballs all` while the registry still has them",
+            "the events are complete, but {} missing from the backup or corrupt there. If no backup is in progress, delete those that are corrupt (their names in `packages` contain the checksum), and run `cratekeeper backup create --check-tarballs all` while the registry still has them. Add --bucket-packages if it keeps them in a bucket",
             plural(packages.missing.len(), "package file is", "package files are")
         );
     }
@@ -308,13 +322,15 @@ async fn open_place(
 pub(super) struct Progress {
     pub(super) at: Arc<AtomicU64>,
     bar: ProgressBar,
-    _refreshing: AbortOnDropHandle<()>,
+    tasks: Vec<AbortOnDropHandle<()>>,
+    /// Prints a line in place of the bar.
+    log: Option<Box<dyn Fn() + Send + Sync>>,
 }
 
 impl Progress {
     /// Shows the progress from event `from` to event `to`.
     pub(super) fn show(what: &'static str, from: u64, to: u64) -> anyhow::Result<Progress> {
-        let template = "{prefix} {bar:40} {pos} of {len} events, {per_sec}, {eta} left";
+        let template = "{prefix} {bar:20} {pos} of {len} events, {msg}{eta} left";
         let bar = ProgressBar::new(to).with_style(ProgressStyle::with_template(template)?);
         bar.set_prefix(what);
         bar.set_position(from);
@@ -322,21 +338,42 @@ impl Progress {
 
         let at = Arc::new(AtomicU64::new(from));
         let (moving, position) = (bar.clone(), at.clone());
-        let refreshing = tokio::spawn(async move {
-            let mut ticks = tokio::time::interval(BAR_REFRESH);
-            loop {
-                ticks.tick().await;
-                moving.set_position(position.load(Ordering::Relaxed));
-            }
-        });
-        Ok(Progress { at, bar, _refreshing: AbortOnDropHandle::new(refreshing) })
+        let refresh = move || moving.set_position(position.load(Ordering::Relaxed));
+        Ok(Progress { at, bar, tasks: vec![repeat(BAR_REFRESH, refresh)], log: None })
+    }
+
+    /// Also shows files and bytes. If `is_logged`, prints lines where there is no terminal.
+    fn add_files(&mut self, copied: Arc<CopyProgress>, is_logged: bool) {
+        let (bar, at) = (self.bar.clone(), self.at.clone());
+        if !bar.is_hidden() {
+            self.tasks.push(repeat(BAR_REFRESH, move || bar.set_message(format!("{copied}, "))));
+        } else if is_logged {
+            let log = move || {
+                let (event, last) = (at.load(Ordering::Relaxed), bar.length().unwrap_or(0));
+                print::note(format!("{}: {copied}, at event {event} of {last}", bar.prefix()));
+            };
+            self.tasks.push(repeat(LOGGED_EVERY, log.clone()));
+            self.log = Some(Box::new(log));
+        }
     }
 }
 
 impl Drop for Progress {
     fn drop(&mut self) {
         self.bar.finish_and_clear();
+        if let Some(log) = &self.log {
+            log();
+        }
     }
+}
+
+fn repeat(every: Duration, action: impl Fn() + Send + 'static) -> AbortOnDropHandle<()> {
+    AbortOnDropHandle::new(tokio::spawn(async move {
+        loop {
+            action();
+            tokio::time::sleep(every).await;
+        }
+    }))
 }
 
 fn created_json(created: &CreatedBackup, volume: Option<&VolumeReport>) -> anyhow::Result<Value> {
@@ -397,12 +434,16 @@ fn packages_text(created: &CreatedBackup) -> String {
             counted(added.packages, "new package file"),
             format_size(added.bytes)
         ),
+        (None, Some(_)) if created.manifest.packages_until.is_some() => format!(
+            "this backup contains the packages only up to event {}: add --bucket-packages to copy newer ones",
+            created.manifest.packages_until.unwrap_or(0)
+        ),
         (None, Some(at)) if at.in_backups => format!(
             "this backup does not contain the packages in {}: back them up, too",
             place(at)
         ),
         (None, Some(at)) => format!(
-            "this backup does not contain the packages: they are in {}, so protect that bucket against deletion",
+            "this backup does not contain the packages: they are in {}, so use --bucket-packages, or protect that bucket against deletion",
             place(at)
         ),
         (None, None) => "this backup does not contain the packages, because their place is unknown: upgrade the registry, or add --config for a stopped node".to_owned(),

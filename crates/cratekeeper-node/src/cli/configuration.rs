@@ -165,6 +165,11 @@ fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
     {
         warnings.push("backup.to is inside of node.data_dir, so backups would be lost together with the data. Use another machine or a bucket".to_owned());
     }
+    if settings.backup.as_ref().is_some_and(|backup| backup.bucket_packages)
+        && settings.storage_layout().is_backup_in_store()
+    {
+        warnings.push("backup.to is in the registry's own blob storage, so packages and their copies would be lost together. Use another bucket".to_owned());
+    }
     // An offline mirror imports its advisories together with the crates.
     let upstreams = || settings.upstreams.values();
     let is_mirrored = |format| upstreams().any(|it| it.format() == format);

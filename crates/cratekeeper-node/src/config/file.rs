@@ -365,6 +365,10 @@ pub(super) struct Backup {
     pub(super) every: String,
     /// Whether backups also contain the packages, if `tarballs.kind` is `disk`. Turn this off only if something else backs up that directory.
     pub(super) packages: bool,
+    /// Whether backups also contain the packages, if `tarballs.kind` is `s3`. The first backup copies all of them. `packages = false` overrides this.
+    pub(super) bucket_packages: bool,
+    /// Whether the leader saves new events in the blob storage within a minute, so that it alone can restore the registry. Does not need `to`.
+    pub(super) events_in_bucket: bool,
     /// URL of an S3-compatible store. Default: `tarballs.endpoint`.
     pub(super) endpoint: Option<String>,
     /// Region of the S3 bucket. Default: `tarballs.region`.
@@ -389,6 +393,8 @@ impl Default for Backup {
             to: None,
             every: "1h".to_owned(),
             packages: true,
+            bucket_packages: false,
+            events_in_bucket: false,
             endpoint: None,
             region: None,
             path_style: None,

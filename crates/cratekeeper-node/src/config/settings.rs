@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_backup::{BackupSettings, PlaceSettings, Until};
+use cratekeeper_backup::{BackupSettings, PlaceSettings, StorageLayout, Until};
 use cratekeeper_base::CaCertificates;
 use cratekeeper_base::memory::Budget;
 use cratekeeper_cluster::{NodeRole, PeerTls, RaftOptions};
@@ -67,12 +67,22 @@ pub(crate) struct Settings {
     pub(crate) webhooks: BTreeMap<String, Arc<Webhook>>,
     /// `None` means no automatic backups.
     pub(crate) backup: Option<BackupSettings>,
+    /// Whether the leader saves new events in the blob storage.
+    pub(crate) events_in_bucket: bool,
     /// Backup with which a founding node starts, if any.
     pub(crate) restore: Option<RestoreSettings>,
     pub(crate) log: LogSettings,
 }
 
 impl Settings {
+    pub(crate) fn storage_layout(&self) -> StorageLayout {
+        let store = match &self.tarballs {
+            TarballSettings::Disk(directory) => PlaceSettings::Directory(directory.clone()),
+            TarballSettings::S3(options) => PlaceSettings::S3(options.clone()),
+        };
+        StorageLayout::new(&self.data_dir, &store, self.backup.as_ref().map(|backup| &backup.to))
+    }
+
     /// Sizes the caches and databases of this process. Call this before the node opens its data.
     pub(crate) fn apply_memory_budget(&self) {
         Budget::configure(self.memory_bytes, self.index_cache_bytes);

@@ -91,6 +91,7 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
         token_trust: registry::token_trust(&config.registry)?,
         cache: cache::settings(&config.cache, &data_dir, backup.as_ref())?,
         backup,
+        events_in_bucket: config.backup.events_in_bucket,
         restore: backup::restore(config, &tarballs)?,
         tarballs,
         log: log::settings(&config.log)?,
@@ -224,7 +225,7 @@ mod tests {
         invalid role "watcher": expected "voter" or "reader". Correct node.role.
         invalid start "found": expected "join" or "ordinal", because a reader cannot bootstrap a cluster. Correct cluster.start.
         invalid time 9999: expected 0 to 3600 seconds. Correct node.drain_wait_seconds.
-        invalid feature level 99: expected 1 to 24. Correct cluster.feature_level_max.
+        invalid feature level 99: expected 1 to 25. Correct cluster.feature_level_max.
         invalid rate 100: expected at least 65536 bytes per second. Correct peer.snapshot_bytes_per_second.
         invalid address "node-2": expected a host and a port, such as "cratekeeper-0.example.org:8081". Correct cluster.peers.
         invalid address "a:8081 b:8081": expected a host and a port, such as "cratekeeper-0.example.org:8081". Correct cluster.peers.

@@ -28,6 +28,8 @@ pub struct ClusterPage {
     pub nodes: Vec<NodeRow>,
     /// `None` without automatic backups.
     pub backup: Option<LastBackup>,
+    /// What the loss of the blob storage or of all volumes would cost now.
+    pub at_risk: String,
     /// Number of webhooks in the configuration of the node that answers.
     pub webhooks: usize,
 }
@@ -99,6 +101,7 @@ impl ClusterPage {
                     div.pile { (self.all_nodes(frame.now_ms)) }
                     div.pile {
                         section.card { h2 { "Last backup" } (self.last_backup(frame.now_ms)) }
+                        section.card { h2 { "At risk" } p { (sentence(&self.at_risk)) } }
                         section.card { h2 { "Snapshot" } (self.newest_snapshot()) }
                         section.card {
                             h2 { "Webhooks" }
@@ -319,6 +322,7 @@ mod tests {
             snapshot: Some(900),
             nodes,
             backup: None,
+            at_risk: String::new(),
             webhooks: 2,
         }
     }

@@ -36,7 +36,7 @@ pub(super) async fn inspect(
     backups: &BackupStatusCache,
 ) -> Result<ClusterPage, ApiError> {
     let (status, verdict) = examine(app).await?;
-    let backup = backups.status(&status.history).await;
+    let (backup, at_risk) = backups.status(&status, &app.store).await;
     Ok(ClusterPage {
         health: match verdict.health {
             Health::Healthy => ClusterHealth::Healthy,
@@ -50,6 +50,7 @@ pub(super) async fn inspect(
         snapshot: status.snapshot,
         nodes: status.members.into_iter().map(row).collect(),
         backup: backup.map(|backup| last_backup(backup, backups.overdue_after())),
+        at_risk: at_risk.summary,
         webhooks: app.webhooks.len(),
     })
 }

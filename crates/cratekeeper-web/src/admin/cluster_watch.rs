@@ -82,7 +82,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_old_state_is_unknown() {
-        let watch = ClusterWatch::new(Arc::new(BackupStatusCache::new(None)));
+        let watch = ClusterWatch::new(Arc::default());
         assert_eq!(watch.recent(), None);
         let earlier = Instant::now();
         tokio::time::advance(PAUSE).await;

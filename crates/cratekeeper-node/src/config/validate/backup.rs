@@ -44,6 +44,7 @@ pub(super) fn settings(
         to,
         every,
         packages: config.backup.packages,
+        bucket_packages: config.backup.packages && config.backup.bucket_packages,
         // A node with less free space than its reserve is not ready.
         reserve_bytes: config.node.disk_reserve_bytes.saturating_mul(2),
     }))
