@@ -6,6 +6,7 @@ mod corrupt_volumes;
 mod losses;
 mod lost_files;
 mod refills;
+mod saved_events;
 
 use std::path::{Path, PathBuf};
 use std::time::Instant;

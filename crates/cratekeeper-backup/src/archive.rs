@@ -1,11 +1,13 @@
 //! An existing backup: its manifest, and its segments, which are verified when they are read.
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use bytes::Bytes;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_store::{RecordStore, Stamp};
 use cratekeeper_wire::backup::{BrokenBackup, MANIFEST, Manifest, SegmentEntry, open_segment};
 use cratekeeper_wire::{chain_hash, leaf_hash};
+
+use crate::saved_events::saved_history;
 
 /// The manifest as it was read, with the stamp of that version.
 #[derive(Clone)]
@@ -13,6 +15,8 @@ pub struct Archive {
     pub record_store: RecordStore,
     pub manifest: Manifest,
     pub stamp: Stamp,
+    /// The last event at this location, and another backup with the later events of the manifest.
+    extension: Option<(u64, Box<Archive>)>,
 }
 
 impl Archive {
@@ -26,19 +30,63 @@ impl Archive {
             manifest: Manifest::decode(&object.bytes)?,
             record_store: record_store.clone(),
             stamp: object.stamp,
+            extension: None,
         }))
     }
 
+    /// Opens a backup, or the current history in a folder with saved events.
     pub async fn open(record_store: &RecordStore) -> anyhow::Result<Archive> {
-        match Archive::find(record_store).await? {
-            Some(archive) => Ok(archive),
-            None => bail!("no backup found at {}: {MANIFEST} is missing", record_store.describe()),
+        if let Some(archive) = Archive::find(record_store).await? {
+            return Ok(archive);
         }
+
+        let missing = |place: &RecordStore| {
+            format!("no backup found at {}: {MANIFEST} is missing", place.describe())
+        };
+        let history = saved_history(record_store).await?.with_context(|| missing(record_store))?;
+        let folder = record_store.folder(&history);
+        Archive::find(&folder).await?.with_context(|| missing(&folder))
+    }
+
+    /// Adds the later events of a longer backup with the same chain. The result is only for reading events: its totals are too high.
+    pub(crate) fn extend(&mut self, longer: Archive) {
+        let end = self.manifest.last_sequence;
+        for segment in longer.manifest.segments.iter().filter(|it| end < it.last) {
+            let (first, chain_before) = (self.manifest.last_sequence + 1, self.manifest.chain);
+            self.manifest.push(SegmentEntry { first, chain_before, ..segment.clone() });
+        }
+        self.extension = Some((end, Box::new(longer)));
     }
 
     /// Returns the records of a segment, verified against the manifest.
     pub async fn records(&self, segment: &SegmentEntry) -> anyhow::Result<Vec<Bytes>> {
-        if let Some(records) = self.read(segment).await? {
+        match &self.extension {
+            Some((end, longer)) if *end < segment.first => {
+                let stored = longer.segment_of(segment.first)?;
+                let known = usize::try_from(segment.first - stored.first)?;
+                Ok(longer.own_records(stored).await?.split_off(known))
+            }
+            _ => self.own_records(segment).await,
+        }
+    }
+
+    /// Returns the chain hash after an event.
+    pub(crate) async fn chain_at(&self, sequence: u64) -> anyhow::Result<[u8; 32]> {
+        let segment = self.segment_of(sequence)?;
+        if segment.last == sequence {
+            return Ok(segment.chain_after);
+        }
+        let records = self.records_until(segment, sequence).await?;
+        Ok(chain_after(segment, &records))
+    }
+
+    pub(crate) fn segment_of(&self, sequence: u64) -> anyhow::Result<&SegmentEntry> {
+        let segment = self.segments_until(sequence).last().filter(|it| sequence <= it.last);
+        segment.with_context(|| format!("the backup has no event {sequence}"))
+    }
+
+    async fn own_records(&self, segment: &SegmentEntry) -> anyhow::Result<Vec<Bytes>> {
+        if let Some(records) = read_segment(&self.record_store, segment).await? {
             return Ok(records);
         }
         if let Some(records) = self.find_replaced(segment).await? {
@@ -66,18 +114,6 @@ impl Archive {
         Ok(records)
     }
 
-    /// Returns `None` if the segment is missing.
-    async fn read(&self, segment: &SegmentEntry) -> anyhow::Result<Option<Vec<Bytes>>> {
-        let object = self.record_store.get(&segment.file).await;
-        let object = object.with_context(|| format!("read {}", segment.file))?;
-        let Some(object) = object else {
-            return Ok(None);
-        };
-        let segment = segment.clone();
-        let opened = spawn_blocking(move || open_segment(&segment, &object.bytes));
-        Ok(Some(opened.await.context("open a segment")??))
-    }
-
     /// Finds the records of a missing segment in a longer one. If the last segment is small, a newer backup replaces it.
     async fn find_replaced(&self, segment: &SegmentEntry) -> anyhow::Result<Option<Vec<Bytes>>> {
         let Some(newer) = Archive::find(&self.record_store).await? else {
@@ -88,7 +124,7 @@ impl Archive {
         let Some(longer) = longer else {
             return Ok(None);
         };
-        let Some(mut records) = newer.read(longer).await? else {
+        let Some(mut records) = read_segment(&self.record_store, longer).await? else {
             return Ok(None);
         };
         let known = usize::try_from(segment.last - segment.first + 1).unwrap_or(usize::MAX);
@@ -96,6 +132,21 @@ impl Archive {
         let is_same = chain_after(segment, &records) == segment.chain_after;
         Ok(is_same.then_some(records))
     }
+}
+
+/// Returns the verified records of a segment, or `None` if it is missing.
+pub(crate) async fn read_segment(
+    record_store: &RecordStore,
+    segment: &SegmentEntry,
+) -> anyhow::Result<Option<Vec<Bytes>>> {
+    let object = record_store.get(&segment.file).await;
+    let object = object.with_context(|| format!("read {}", segment.file))?;
+    let Some(object) = object else {
+        return Ok(None);
+    };
+    let segment = segment.clone();
+    let opened = spawn_blocking(move || open_segment(&segment, &object.bytes));
+    Ok(Some(opened.await.context("open a segment")??))
 }
 
 /// Returns the chain hash after the first records of a segment.

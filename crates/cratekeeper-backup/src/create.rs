@@ -8,12 +8,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::HistoryHead;
 use cratekeeper_domain::Timestamp;
 use cratekeeper_store::{RecordStore, RecordStoreError, Stamp};
-use cratekeeper_wire::CHAIN_START;
-use cratekeeper_wire::backup::{MANIFEST, Manifest, SegmentBuilder};
+use cratekeeper_wire::backup::{MANIFEST, Manifest};
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
@@ -23,6 +21,7 @@ use crate::last_uses::copy_last_uses;
 use crate::metadata::MetadataArchive;
 use crate::packages::{AddedPackages, Additions, PackageArchive};
 use crate::reservation::Reservation;
+use crate::segments::SegmentWriter;
 use crate::source::Source;
 use crate::tarballs::CheckTarballs;
 
@@ -283,47 +282,26 @@ impl<'a> Backup<'a> {
         if head.sequence == self.manifest.last_sequence {
             return Ok(());
         }
-        let known = self.manifest.last_sequence;
-        let (after, chain) = self.begin();
-        let mut builder = SegmentBuilder::new(after, chain);
-        let mut batches = self.source.records(after, head.sequence);
-        while let Some(batch) = batches.recv().await {
-            for record in batch? {
-                builder.push(&record).context("read the event log")?;
-                if builder.last() > known {
-                    self.record_bytes += record.len() as u64;
-                }
-                if builder.is_full() {
-                    let next = SegmentBuilder::new(builder.last(), builder.chain());
-                    self.store(std::mem::replace(&mut builder, next)).await?;
-                }
-            }
-            self.progress.store(builder.last(), Ordering::Relaxed);
-        }
-        ensure!(
-            (builder.last(), builder.chain()) == (head.sequence, head.chain),
-            "the received events end at sequence {} with the chain hash {}, but the registry reported {} and {}",
-            builder.last(),
-            hex::encode(builder.chain()),
-            head.sequence,
-            hex::encode(head.chain)
-        );
-        if !builder.is_empty() {
-            self.store(builder).await?;
-        }
-        Ok(())
-    }
-
-    /// Returns where the next segment starts: after the last one, or at its start if it is small enough to be merged.
-    fn begin(&mut self) -> (u64, [u8; 32]) {
-        match self.manifest.segments.last() {
-            None => (0, CHAIN_START),
-            Some(last) if last.totals.record_bytes < MERGED_BELOW => {
+        let known_bytes = self.manifest.totals.record_bytes;
+        let kept = match self.manifest.segments.split_last() {
+            Some((last, earlier)) if last.totals.record_bytes < MERGED_BELOW => {
                 self.replaced.push(last.file.clone());
-                (last.first - 1, last.chain_before)
+                earlier
             }
-            Some(last) => (last.last, last.chain_after),
+            _ => self.manifest.segments.as_slice(),
+        };
+
+        let mut writer = SegmentWriter::new(self.source, kept, head);
+        while let Some(segment) = writer.write_next(self.record_store).await? {
+            self.progress.store(segment.last, Ordering::Relaxed);
+            self.manifest.push(segment);
+            self.unwritten += 1;
+            if self.unwritten >= SEGMENTS_BETWEEN_MANIFESTS {
+                self.write_manifest().await?;
+            }
         }
+        self.record_bytes = self.manifest.totals.record_bytes.saturating_sub(known_bytes);
+        Ok(())
     }
 
     /// Copies the packages of all events that the manifest lists. If that fails, saves the events and the packages that are there.
@@ -433,21 +411,6 @@ impl<'a> Backup<'a> {
         self.write_manifest().await?;
         let reservation = Reservation::find(self.record_store).await?;
         reservation.renew(self.record_store, self.options.every).await
-    }
-
-    async fn store(&mut self, segment: SegmentBuilder) -> anyhow::Result<()> {
-        let packed = spawn_blocking(move || segment.finish());
-        let (entry, file) = packed.await?.context("pack a segment")?;
-        self.record_store
-            .put(&entry.file, file.into())
-            .await
-            .with_context(|| format!("store {}", entry.file))?;
-        self.manifest.push(entry);
-        self.unwritten += 1;
-        if self.unwritten >= SEGMENTS_BETWEEN_MANIFESTS {
-            self.write_manifest().await?;
-        }
-        Ok(())
     }
 
     async fn write_manifest(&mut self) -> anyhow::Result<()> {

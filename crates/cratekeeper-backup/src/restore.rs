@@ -5,8 +5,8 @@ use std::sync::Arc;
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use cratekeeper_cluster::{HistoryHead, RecordBatches, Restore, StoreCheck};
-use cratekeeper_domain::{RecordedEvent, RequestId, Timestamp};
-use cratekeeper_wire::decode_record;
+use cratekeeper_domain::{Event, InstallationEvent, RecordedEvent, RequestId, Timestamp};
+use cratekeeper_wire::{chain_hash, decode_record, leaf_hash};
 use time::OffsetDateTime;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
@@ -24,6 +24,8 @@ pub enum Until {
     Sequence(u64),
     /// Ends with the last event at or before this time.
     Time(OffsetDateTime),
+    /// Ends with the event that has this chain hash, which proves that no event was changed.
+    Chain([u8; 32]),
 }
 
 /// The last event to restore, and the chain hash after it.
@@ -41,6 +43,7 @@ pub async fn target(archive: &Archive, until: Until) -> anyhow::Result<Target> {
         Until::End => manifest.last_sequence,
         Until::Sequence(sequence) => sequence,
         Until::Time(time) => last_until(archive, time).await?,
+        Until::Chain(chain) => return find_chain(archive, chain).await,
     };
     ensure!(
         (1..=manifest.last_sequence).contains(&sequence),
@@ -60,6 +63,39 @@ pub async fn target(archive: &Archive, until: Until) -> anyhow::Result<Target> {
     }
     must_not_split_requests(&records, taken)?;
     Ok(Target { sequence, chain })
+}
+
+/// Reads no later segment than the one with this hash, because these may be forged or corrupt.
+async fn find_chain(archive: &Archive, wanted: [u8; 32]) -> anyhow::Result<Target> {
+    for segment in &archive.manifest.segments {
+        let records = archive.records(segment).await?;
+        let mut chain = segment.chain_before;
+        for (index, record) in records.iter().enumerate() {
+            chain = chain_hash(chain, leaf_hash(record));
+            if chain == wanted {
+                must_not_split_requests(&records, index + 1)?;
+                return Ok(Target { sequence: segment.first + index as u64, chain });
+            }
+        }
+    }
+    bail!(
+        "no event of the backup has the chain hash {}: the backup ends earlier, has another history, or was changed",
+        hex::encode(wanted)
+    );
+}
+
+/// If the backup shows that its registry was already restored up to `target`, returns the last event that this restore has added.
+pub async fn earlier_restore(archive: &Archive, target: Target) -> Option<u64> {
+    let segment = archive.segment_of(target.sequence + 1).ok().filter(|it| it.owner.is_some())?;
+    let records = archive.records(segment).await.ok()?;
+    let mut events = records.iter().filter_map(|record| decode_record(record).ok());
+    let restore = events.find(|recorded| {
+        matches!(
+            &recorded.event,
+            Event::Installation(InstallationEvent::HistoryRestored { chain, .. }) if *chain == target.chain
+        )
+    })?;
+    Some(restore.sequence + events.take_while(|it| it.request == restore.request).count() as u64)
 }
 
 /// Fails if the restore would contain only some events of a request, because these belong together.

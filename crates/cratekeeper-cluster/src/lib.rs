@@ -54,6 +54,7 @@ pub use condition::{Diagnosis, Fault};
 pub use disk_condition::DiskCondition;
 pub use leader_task::{LeaderTask, LeaderTurn, Timer};
 pub use node::offline::{EntryId, StoppedNode, VolumeReport};
+pub use node::progress::recorded_sequence;
 pub use node::removal_notice::RemovalNotice;
 pub use node::restore::{has_node, restore, was_interrupted};
 pub use node::volume::needs_another_volume;

@@ -11,7 +11,9 @@ mod ops;
 mod purge;
 mod refill_claim;
 mod removal;
+mod restore_plan;
 mod restoring;
+mod saving_events;
 mod signals;
 mod store;
 mod store_watch;
@@ -38,7 +40,8 @@ use cratekeeper_services::tasks::{Task, keep_running};
 use cratekeeper_web::PageState;
 use metrics_exporter_prometheus::PrometheusHandle;
 pub(crate) use refill_claim::claim_for_refill;
-pub(crate) use restoring::{StorePlace, claim_for, founding_admin};
+pub(crate) use restore_plan::{RestoreGap, RestorePlan};
+pub(crate) use restoring::{StorePlace, claim_for};
 pub(crate) use signals::Stop;
 pub(crate) use store::TakeOver;
 #[cfg(feature = "simulation")]
@@ -79,6 +82,7 @@ pub(crate) struct Node {
     public: Running,
     ops: Running,
     data_dir: PathBuf,
+    saves_events: bool,
     background: Vec<Task>,
 }
 
@@ -179,6 +183,7 @@ impl Node {
             drain,
             finish: settings.drain.finish,
             data_dir: settings.data_dir,
+            saves_events: settings.events_in_bucket,
             background,
             ops: Running::start(ops_listener, ops, CancellationToken::new()),
             public: Running::start(
@@ -257,6 +262,9 @@ impl Node {
             }
         }
         drop(self.background);
+        if self.saves_events {
+            Box::pin(saving_events::save_last_events(self.app.clone())).await;
+        }
         Box::pin(record_stop(&self.app)).await;
         self.ops.stop(OPS_GRACE).await;
         if let Err(error) = level.expect_raft_to_stop() {

@@ -45,6 +45,9 @@ pub(crate) const RECORDS: [&str; 12] = [
     REFUSAL_RECORDS,
 ];
 
+/// Directory or key prefix with a backup of the events of each history.
+pub const SAVED_EVENTS: &str = "events";
+
 /// Directory or key prefix of all objects, and of nothing else.
 pub(crate) const OBJECTS: &str = "images";
 /// Maximum number of objects in one page of a list.

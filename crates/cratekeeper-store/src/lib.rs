@@ -48,11 +48,13 @@ mod verified;
 
 pub use bucket::options::{Encryption, S3Options, SettingSource};
 pub use cache::DiskCache;
+pub use claim::REFILL_ADVICE;
 pub use condition::StoreProblemKind;
 pub use entry::{Entry, ListedEntry, Stamp};
 pub use error::{Item, StoreError};
 pub use files::Download;
 pub use folders::{Folders, folder_of};
+pub use layout::SAVED_EVENTS;
 pub use objects::{OBJECT_BYTES_MAX, ObjectWriter, new_object_id};
 pub use proof::Fingerprint;
 pub use record_store::{RecordStore, RecordStoreError};

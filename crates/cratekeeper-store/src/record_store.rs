@@ -65,6 +65,14 @@ impl RecordStore {
         Box::pin(async move { RecordStore(Place::S3(Bucket::connect(&options).await)) })
     }
 
+    /// Returns the entries in a folder of this record store.
+    pub fn folder(&self, name: &str) -> RecordStore {
+        RecordStore(match &self.0 {
+            Place::Directory(directory) => Place::Directory(directory.within(name)),
+            Place::S3(bucket) => Place::S3(bucket.within(name)),
+        })
+    }
+
     /// Returns the entry, or `None` if it does not exist.
     pub fn get<'a>(
         &'a self,
@@ -180,6 +188,16 @@ impl RecordStore {
         match &self.0 {
             Place::Directory(directory) => directory.describe(),
             Place::S3(bucket) => bucket.describe(),
+        }
+    }
+
+    /// Location, as commands and settings accept it: a directory, or `s3://bucket/prefix`.
+    pub fn location(&self) -> String {
+        match &self.0 {
+            Place::Directory(directory) => directory.describe(),
+            Place::S3(bucket) => {
+                format!("s3://{}/{}", bucket.name, bucket.key("").trim_end_matches('/'))
+            }
         }
     }
 

@@ -5,8 +5,8 @@ use cratekeeper_domain::{Ecosystem, Format, UpstreamName};
 
 use crate::layout::{
     DOCS_FAILURE_RECORDS, DOWNLOAD_RECORDS, DOWNLOADER_RECORDS, MIRROR_RECORDS, NODE_RECORDS,
-    PUBLIC_RECORDS, REFUSAL_RECORDS, REQUIREMENT_RECORDS, SBOM_RECORDS, SUSPECT_RECORDS,
-    SWEEP_RECORDS, WEBHOOK_RECORDS,
+    PUBLIC_RECORDS, REFUSAL_RECORDS, REQUIREMENT_RECORDS, SAVED_EVENTS, SBOM_RECORDS,
+    SUSPECT_RECORDS, SWEEP_RECORDS, WEBHOOK_RECORDS,
 };
 use crate::record_store::{Place, RecordStore};
 use crate::store::Store;
@@ -15,6 +15,16 @@ impl Store {
     /// Returns the records about the nodes that use this store.
     pub fn node_records(&self) -> RecordStore {
         self.records(NODE_RECORDS)
+    }
+
+    /// Returns the backup in which the leader saves the events of a history.
+    pub fn saved_events(&self, history: &str) -> RecordStore {
+        self.all_saved_events().folder(history)
+    }
+
+    /// Returns the parent folder of [`Store::saved_events`].
+    pub fn all_saved_events(&self) -> RecordStore {
+        self.records(SAVED_EVENTS)
     }
 
     /// Returns the records about the mirrors whose tarballs are in this store.

@@ -17,7 +17,7 @@ use crate::identity::Identity;
 use crate::log_index::LogIndex;
 use crate::node::corruption::while_starting;
 use crate::node::health::Probe;
-use crate::node::progress::{Progress, RecordAction, in_use, older_copy};
+use crate::node::progress::{Progress, RecordAction, history_checksum, in_use, older_copy};
 use crate::node::{JoinedNode, Node};
 use crate::raft::promised;
 use crate::store::write_durably;
@@ -106,6 +106,8 @@ impl Node {
             began: start.index,
             run: recorder.run,
             disowned: recorder.disowned,
+            history: recorded.history,
+            sequence: recorded.sequence,
             ..start
         };
         // First here: a crash in between must not make this directory look like an older copy.
@@ -210,6 +212,7 @@ impl Node {
             RecordAction::Holds if mine.run == recorded.run => Progress {
                 term: mine.term.max(recorded.term),
                 index: mine.index.max(recorded.index),
+                sequence: mine.sequence.max(recorded.sequence),
                 ..mine
             },
             RecordAction::Holds => mine,
@@ -232,6 +235,7 @@ impl Node {
         let starts = read_starts(data_dir).map_err(unreadable)?;
         let (term, synced) = promised(data_dir).map_err(unreadable)?;
         let applied = member.raft.metrics().borrow_watched().last_applied;
+        let (history, _) = self.installation().unwrap_or_default();
         Ok(Progress {
             starts,
             term,
@@ -239,6 +243,8 @@ impl Node {
             began: recorder.start.index,
             run: recorder.run,
             disowned: recorder.disowned,
+            history: history_checksum(&history),
+            sequence: self.state.newest(),
             ..recorder.start
         })
     }

@@ -34,6 +34,27 @@ pub(crate) struct Progress {
     /// The last copy with this many starts was started while the original was running, and had to stop.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(super) disowned: u64,
+    /// Checksum of the history's ID. Releases before 0.7 do not write this and the following number.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(super) history: u64,
+    /// Last applied event. It shows a restore what its backup lacks.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(super) sequence: u64,
+}
+
+/// Returns the last event that a node has applied according to its record, or 0 if that is unknown. `None` if it has another history.
+pub fn recorded_sequence(record: &[u8], history: &str) -> Option<u64> {
+    match Progress::decode(record).filter(|it| it.history != 0) {
+        Some(progress) => {
+            (progress.history == history_checksum(history)).then_some(progress.sequence)
+        }
+        None => Some(0),
+    }
+}
+
+/// Returns 0 for the empty ID of a node that has no events yet.
+pub(super) fn history_checksum(history: &str) -> u64 {
+    crc32c(history.as_bytes()).into()
 }
 
 fn is_zero(number: &u64) -> bool {
@@ -62,6 +83,8 @@ impl Progress {
             began: LogIndex(0),
             run: 0,
             disowned: 0,
+            history: 0,
+            sequence: 0,
         }
     }
 

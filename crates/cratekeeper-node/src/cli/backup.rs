@@ -314,7 +314,7 @@ async fn open_place(
     stores: Option<&Stores>,
     global: &Global,
 ) -> anyhow::Result<RecordStore> {
-    let access = stores.map_or_else(S3Options::default, |stores| stores.access.clone());
+    let access = stores.map_or_else(S3Options::default, |stores| stores.access_to(text));
     place_settings(text, s3, access, global)?.open().await
 }
 

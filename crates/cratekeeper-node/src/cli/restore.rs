@@ -7,11 +7,11 @@ use std::time::Instant;
 
 use anyhow::Context;
 use clap::Args;
-use cratekeeper_backup::{Archive, RestoredPackages, Target, Until, order, target};
+use cratekeeper_backup::{Archive, RestoredPackages, Target, Until, order};
 use cratekeeper_base::random_bytes;
-use cratekeeper_cluster::RestoreOutcome;
+use cratekeeper_cluster::{NodeRole, RestoreOutcome};
 use cratekeeper_domain::words::counted;
-use cratekeeper_domain::{Login, TokenHash, TokenId, TokenText, format_size};
+use cratekeeper_domain::{Checksum, Login, TokenHash, TokenId, TokenText, format_size};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
@@ -19,21 +19,24 @@ use time::format_description::well_known::Rfc3339;
 
 use super::backup::{Progress, S3Arguments, place_settings, trust_ca_file};
 use super::{ConfigurationArguments, Global, Output, configuration, print};
-use crate::config::{Settings, relative_store, stores};
+use crate::config::{InvalidConfiguration, Settings, relative_store, restored_start, stores};
 use crate::secret_file::write_secret;
-use crate::serve::{self, StorePlace, TakeOver};
+use crate::serve::{self, RestoreGap, RestorePlan, StorePlace, TakeOver};
 
 #[derive(Debug, Args)]
 pub(super) struct RestoreArguments {
-    /// Backup to restore: a directory, or `s3://bucket/prefix`.
+    /// Backup to restore: a directory, or `s3://bucket/prefix`. For saved events, use the folder `events` of the blob storage.
     #[arg(long, value_name = "PLACE")]
     from: String,
-    /// Last event to restore. Default: all events.
+    /// Last event to restore. Default: all events, including newer ones that are saved in the blob storage.
     #[arg(long, value_name = "SEQUENCE")]
     until_sequence: Option<u64>,
     /// Restore events up to and including this time (RFC 3339).
     #[arg(long, value_name = "TIME", conflicts_with = "until_sequence", value_parser = parse_time)]
     until_time: Option<OffsetDateTime>,
+    /// Restore up to the event with this chain hash, and fail if there is none. A hash from the leader's log proves that no event was changed.
+    #[arg(long, value_name = "HASH", conflicts_with_all = ["until_sequence", "until_time"], value_parser = parse_chain)]
+    until_chain: Option<Checksum>,
     /// Take over the blob storage from the cluster that made the backup. That cluster must be permanently gone.
     #[arg(long)]
     take_over_store: bool,
@@ -46,7 +49,21 @@ pub(super) struct RestoreArguments {
     configuration: ConfigurationArguments,
 }
 
-pub(super) async fn run(arguments: RestoreArguments, global: &Global) -> anyhow::Result<()> {
+impl RestoreArguments {
+    fn until(&self) -> Until {
+        match (self.until_sequence, self.until_time, self.until_chain) {
+            (Some(sequence), _, _) => Until::Sequence(sequence),
+            (_, Some(time), _) => Until::Time(time),
+            (_, _, Some(Checksum(chain))) => Until::Chain(chain),
+            (None, None, None) => Until::End,
+        }
+    }
+}
+
+pub(super) async fn run(mut arguments: RestoreArguments, global: &Global) -> anyhow::Result<()> {
+    let until = arguments.until();
+    // Only this start is valid for every role, and needs no first token. `restored_start` replaces it.
+    arguments.configuration.set.push("cluster.start=join".to_owned());
     let (config, mut settings) = configuration::read(arguments.configuration)?;
     trust_ca_file(&mut settings.tarballs, global)?;
     let observed = crate::observe::install(&config, &settings)?;
@@ -54,32 +71,35 @@ pub(super) async fn run(arguments: RestoreArguments, global: &Global) -> anyhow:
     if let Some(warning) = relative_store(&config) {
         tracing::warn!("{warning}");
     }
-    let until = match (arguments.until_sequence, arguments.until_time) {
-        (Some(sequence), _) => Until::Sequence(sequence),
-        (None, Some(time)) => Until::Time(time),
-        (None, None) => Until::End,
-    };
-    let access = stores(&config)?.access;
+
+    let access = stores(&config)?.access_to(&arguments.from);
     let place = place_settings(&arguments.from, arguments.s3, access, global)?;
     let archive = Archive::open(&place.open().await?).await?;
-    let target = target(&archive, until).await?;
+
+    let store = serve::open_store(&settings.tarballs).await?;
+    let plan = Box::pin(RestorePlan::new(archive, until, &settings, &store)).await?;
+    let (archive, target, saved_events) = (plan.archive.clone(), plan.target, plan.saved_events);
+    let (start, admin) =
+        restored_start(&config, &archive.manifest.owner.cluster).context(InvalidConfiguration)?;
+    settings.start = start;
+
     let progress = Progress::show("restoring", 0, target.sequence)?;
     let at = progress.at.clone();
     let tell = Arc::new(move |done| at.store(done, Ordering::Relaxed));
     let take_over = if arguments.take_over_store { TakeOver::Asked } else { TakeOver::No };
-    let store = serve::open_store(&settings.tarballs).await?;
     let place = StorePlace::new(&settings, &store);
-    let packages = Arc::new(Mutex::new(RestoredPackages::default()));
-    let found = packages.clone();
-    let report = Arc::new(move |restored| *found.lock() = restored);
-    let claim = serve::claim_for(&archive, target, place, take_over, report);
+    let reported = Arc::new(Mutex::new((RestoredPackages::default(), RestoreGap::default())));
+    let found = reported.clone();
+    let report = Arc::new(move |packages, gap| *found.lock() = (packages, gap));
+    let claim = serve::claim_for(plan, place, take_over, report);
     let mut order = order(archive, target, claim, tell);
+
     let token_file = arguments.new_admin_token_file.as_deref();
     // A directory with a node is refused below. The token would never work, and its file would prevent the next attempt.
     if let Some(file) = token_file
         && !cratekeeper_cluster::has_node(&settings.data_dir)?
     {
-        order.admin_token = Some(new_admin_token(&settings, file)?);
+        order.admin_token = Some(new_admin_token(&settings, admin, file)?);
     }
     let began = Instant::now();
     let options = serve::node_options(&settings, &store, Some(order))?;
@@ -92,15 +112,11 @@ pub(super) async fn run(arguments: RestoreArguments, global: &Global) -> anyhow:
     }
     let restored = restored?;
     drop(progress);
-    let done = Done {
-        restored,
-        target,
-        packages: std::mem::take(&mut *packages.lock()),
-        seconds: began.elapsed().as_secs_f64(),
-    };
-    for problem in done.packages.problems() {
-        print::note(format!("warning: {problem}"));
-    }
+
+    let (packages, gap) = std::mem::take(&mut *reported.lock());
+    let seconds = began.elapsed().as_secs_f64();
+    let done = Done { restored, target, saved_events, gap, packages, seconds };
+    done.warn(settings.role);
     match global.output {
         Output::Json => print::json(&done.json()),
         Output::Text => done.text(&settings.data_dir, &store.describe()),
@@ -113,11 +129,24 @@ pub(super) async fn run(arguments: RestoreArguments, global: &Global) -> anyhow:
 struct Done {
     restored: RestoreOutcome,
     target: Target,
+    saved_events: u64,
+    gap: RestoreGap,
     packages: RestoredPackages,
     seconds: f64,
 }
 
 impl Done {
+    fn warn(&self, role: NodeRole) {
+        for problem in self.packages.problems().iter().chain(&self.gap.warnings) {
+            print::note(format!("warning: {problem}"));
+        }
+        if role == NodeRole::Reader {
+            print::note(
+                "warning: this read replica is now a voter. Set node.role = \"voter\" in its configuration",
+            );
+        }
+    }
+
     fn json(&self) -> Value {
         let (now, packages) = (&self.restored.now, &self.packages);
         json!({
@@ -125,6 +154,8 @@ impl Done {
             "history": now.history,
             "node": self.restored.node,
             "events": self.target.sequence,
+            "events_from_bucket": self.saved_events,
+            "missing_events": self.gap.missing_events,
             "chain": hex::encode(self.target.chain),
             "sequence": now.sequence,
             "seconds": self.seconds,
@@ -147,6 +178,12 @@ impl Done {
             hex::encode(self.target.chain),
             self.seconds
         ));
+        if self.saved_events > 0 {
+            let events = counted(self.saved_events, "newer event");
+            print::line(format!(
+                "this includes {events} that the cluster had saved in the blob storage"
+            ));
+        }
         print::line(format!(
             "{} copied to {store} ({})",
             counted(packages.copied, "package file"),
@@ -162,6 +199,10 @@ impl Done {
     }
 }
 
+fn parse_chain(text: &str) -> Result<Checksum, String> {
+    Checksum::parse(text).map_err(|_| "expected 64 lowercase hex digits".to_owned())
+}
+
 fn parse_time(text: &str) -> Result<OffsetDateTime, String> {
     OffsetDateTime::parse(text, &Rfc3339).map_err(|_| {
         "expected a time in RFC 3339 format, for example `2027-01-31T00:00:00Z`".to_owned()
@@ -172,9 +213,9 @@ fn parse_time(text: &str) -> Result<OffsetDateTime, String> {
 /// restore, uses the token in the file again.
 fn new_admin_token(
     settings: &Settings,
+    admin: Login,
     file: &Path,
 ) -> anyhow::Result<(Login, TokenId, TokenHash)> {
-    let admin = serve::founding_admin(settings)?;
     let token = if file.exists() {
         anyhow::ensure!(
             cratekeeper_cluster::was_interrupted(&settings.data_dir)?,

@@ -238,7 +238,7 @@ pub(super) struct Cluster {
     pub(super) admin_token_file: Option<String>,
     /// Backup that an empty node restores when it bootstraps the cluster: a directory, or `s3://bucket/prefix`.
     pub(super) restore_from: Option<String>,
-    /// Last event to restore: its sequence number, or a time (RFC 3339). Default: everything.
+    /// Last event to restore: its sequence number, its chain hash, or a time (RFC 3339). Default: everything.
     pub(super) restore_until: Option<String>,
     /// Interval between heartbeats of the leader, in milliseconds. Use the same value on all nodes, and several times the round-trip time
     /// between voters. Reads fail if round trips take more than three quarters of it.

@@ -77,6 +77,7 @@ const LEADER: &str = "on the leader";
 const TRACES: &str = "where traces are exported";
 const TLS: &str = "where TLS is on";
 const BACKUP: &str = "where backups are scheduled";
+const SAVED_EVENTS: &str = "where events are saved in the bucket";
 const CACHE: &str = "on nodes with a disk cache";
 const WEBHOOKS: &str = "where webhooks are configured";
 const LIMIT: &str = "where requests are limited";
@@ -727,6 +728,18 @@ const OPERATION: &[Metric] = &[
         "Failed backups.",
     )
     .only(BACKUP),
+    gauge(
+        "cratekeeper_saved_events_lag_seconds",
+        &[],
+        "How long this leader has been unable to save its events in the bucket. 0 on other nodes.",
+    )
+    .only(SAVED_EVENTS),
+    counter(
+        "cratekeeper_saved_events_failures_total",
+        &[],
+        "Failed attempts to save events in the bucket.",
+    )
+    .only(SAVED_EVENTS),
     counter(
         "cratekeeper_webhook_deliveries_total",
         &["webhook", "outcome"],

@@ -2,16 +2,14 @@
 
 use std::sync::Arc;
 
-use anyhow::{Context, bail};
-use cratekeeper_backup::{
-    Archive, CopySpace, RestoredPackages, Target, order, restore_packages, target,
-};
-use cratekeeper_cluster::{HistoryHead, Restore, StoreCheck, StoreProblem, has_node};
-use cratekeeper_domain::Login;
+use anyhow::Context;
+use cratekeeper_backup::{Archive, CopySpace, RestoredPackages, Until, order, restore_packages};
+use cratekeeper_cluster::{Restore, StoreCheck, StoreProblem, has_node};
 use cratekeeper_store::Store;
 use tokio::runtime::Handle;
 
-use super::store::{TakeOver, claim_restored};
+use super::restore_plan::{RestoreGap, RestorePlan};
+use super::store::TakeOver;
 use crate::config::{RestoreSettings, Settings, StartSettings};
 
 /// Directory in the data directory for packages on their way to a bucket.
@@ -34,23 +32,26 @@ pub(super) async fn configured(
         return Ok(None);
     }
     let archive = Archive::open(&from.open().await?).await.context("cluster.restore_from")?;
-    let target = target(&archive, *until).await.context("cluster.restore_until")?;
+    let key = if *until == Until::End { "cluster.restore_from" } else { "cluster.restore_until" };
+    let plan = Box::pin(RestorePlan::new(archive, *until, settings, store)).await.context(key)?;
+    let (archive, target) = (plan.archive.clone(), plan.target);
     tracing::warn!(
         place = archive.record_store.describe(),
         cluster = archive.manifest.owner.cluster,
         events = target.sequence,
+        events_from_bucket = plan.saved_events,
         "if no peer is in a cluster, this node founds one from this backup"
     );
     let place = StorePlace::new(settings, store);
     let take_over = TakeOver::Configured;
-    let claim = claim_for(&archive, target, place, take_over, Arc::new(report));
+    let claim = claim_for(plan, place, take_over, Arc::new(report));
     Ok(Some(order(archive, target, claim, Arc::new(|_| {}))))
 }
 
-fn report(packages: RestoredPackages) {
+fn report(packages: RestoredPackages, gap: RestoreGap) {
     let RestoredPackages { copied, bytes, .. } = packages;
     tracing::info!(copied, bytes, "packages restored");
-    for problem in packages.problems() {
+    for problem in packages.problems().into_iter().chain(gap.warnings) {
         tracing::error!("{problem}");
     }
 }
@@ -77,53 +78,34 @@ impl StorePlace {
 /// Returns the check that transfers the tarball store from the cluster of the backup. Then it copies the packages there which the backup
 /// contains, and passes the result to `report`. An interrupted restore does both again.
 pub(crate) fn claim_for(
-    archive: &Archive,
-    target: Target,
+    plan: RestorePlan,
     to: StorePlace,
     take_over: TakeOver,
-    report: Arc<dyn Fn(RestoredPackages) + Send + Sync>,
+    report: Arc<dyn Fn(RestoredPackages, RestoreGap) + Send + Sync>,
 ) -> StoreCheck {
-    let owner = archive.manifest.owner.clone();
-    let from = HistoryHead {
-        cluster: owner.cluster,
-        history: owner.history,
-        sequence: target.sequence,
-        chain: target.chain,
-    };
-    let claim = claim_restored(to.store.clone(), from, take_over);
-    let (archive, to) = (Arc::new(archive.clone()), Arc::new(to));
+    let (plan, to) = (Arc::new(plan), Arc::new(to));
     // The node calls this from its own runtime, but the client of the backup's bucket belongs to the current one.
     let runtime = Handle::current();
     Arc::new(move |owner| {
-        let (claimed, report) = (claim(owner), report.clone());
-        let (archive, to, runtime) = (archive.clone(), to.clone(), runtime.clone());
+        let (plan, to, runtime, report) =
+            (plan.clone(), to.clone(), runtime.clone(), report.clone());
         Box::pin(async move {
-            claimed.await?;
+            let gap = Box::pin(plan.claim(&to.store, owner, take_over)).await?;
             let restoring = runtime.spawn(async move {
                 let StorePlace { store, space } = &*to;
-                let restored = restore_packages(&archive, target.sequence, store, space).await;
+                let restored =
+                    restore_packages(&plan.archive, plan.target.sequence, store, space).await;
                 // Only restores to a bucket create it.
                 drop(tokio::fs::remove_dir_all(&space.spool).await);
                 restored
             });
             let restored = restoring.await.map_err(anyhow::Error::new).flatten();
-            report(restored.map_err(|error| {
+            let packages = restored.map_err(|error| {
                 let why = format!("cannot restore the packages: {error:#}");
                 StoreProblem::Unavailable(why)
-            })?);
+            })?;
+            report(packages, gap);
             Ok(())
         })
     })
-}
-
-/// Returns the login of the first administrator in the configuration.
-pub(crate) fn founding_admin(settings: &Settings) -> anyhow::Result<Login> {
-    match &settings.start {
-        StartSettings::Found { admin, .. } => Ok(admin.clone()),
-        StartSettings::Join { .. } => {
-            bail!(
-                "invalid start \"join\": expected \"found\", because only a node that bootstraps a cluster can start from a backup. Correct cluster.start."
-            )
-        }
-    }
 }

@@ -3,11 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_backup::saved_history;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{
     CheckFuture, HistoryHead, Records, StoreCheck, StoreOwner, StoreOwnership, StoreProblem,
 };
-use cratekeeper_store::{RecordStore, RecordStoreError, Store, StoreError, StoreProblemKind};
+use cratekeeper_store::{
+    REFILL_ADVICE, RecordStore, RecordStoreError, Store, StoreError, StoreProblemKind,
+};
 
 use super::in_use::must_be_unused;
 
@@ -18,7 +21,7 @@ const FOUNDED_BY: &str = "founded-by:";
 
 /// Formats the claim as it is stored: the cluster, and after a space the ID of a restored history, or the volume that founded the
 /// cluster. The store is claimed before the first history has an ID. Release 0.1.0 wrote only the cluster.
-fn written(owner: &StoreOwner) -> String {
+pub(super) fn written(owner: &StoreOwner) -> String {
     let cluster = &owner.cluster;
     match (&owner.history, &owner.founder) {
         (Some(history), _) => format!("{cluster} {history}"),
@@ -27,7 +30,7 @@ fn written(owner: &StoreOwner) -> String {
     }
 }
 
-fn read(holder: &str) -> StoreOwner {
+pub(super) fn read(holder: &str) -> StoreOwner {
     let (cluster, behind) = holder.split_once(' ').unwrap_or((holder, ""));
     let founder = behind.strip_prefix(FOUNDED_BY);
     let history = (founder.is_none() && !behind.is_empty()).then_some(behind);
@@ -36,6 +39,28 @@ fn read(holder: &str) -> StoreOwner {
         history: history.map(str::to_owned),
         founder: founder.map(str::to_owned),
     }
+}
+
+pub(super) fn owner_of(head: &HistoryHead) -> StoreOwner {
+    StoreOwner { cluster: head.cluster.clone(), history: Some(head.history.clone()), founder: None }
+}
+
+pub(super) async fn current_owner(store: &Store) -> Result<Option<StoreOwner>, StoreProblem> {
+    Ok(store.claimed_by().await.map_err(unavailable)?.as_deref().map(read))
+}
+
+/// Returns a sentence that names the saved events of this store, or nothing if it has none but those of the history `except`.
+async fn saved_events_advice(store: &Store, except: Option<&str>) -> String {
+    let folder = store.all_saved_events();
+    let saved = saved_history(&folder).await.unwrap_or_default();
+    if saved.is_none() || saved.as_deref() == except {
+        return String::new();
+    }
+
+    let place = folder.location();
+    format!(
+        ". The registry has saved its events in this store. To restore them, set cluster.restore_from to {place}, or pass `--set restore.from={place}` to Helm"
+    )
 }
 
 fn unavailable(error: StoreError) -> StoreProblem {
@@ -57,8 +82,9 @@ impl StoreOwnership for TarballStore {
             }
             let cluster = &owner.cluster;
             if read(&holder).cluster == *cluster {
+                let advice = saved_events_advice(store, None).await;
                 return Err(StoreProblem::Refused(format!(
-                    "{} belongs to the cluster `{cluster}`, which was bootstrapped earlier with another data directory. If that directory still exists, put it back. If other nodes of the cluster are alive, let this one join them. If all are lost, restore a backup (`cratekeeper restore`, or cluster.restore_from). To found a new registry instead, give it an empty store",
+                    "{} belongs to the cluster `{cluster}`, which was bootstrapped earlier with another data directory. If that directory still exists, put it back. If other nodes of the cluster are alive, let this one join them. If all are lost, restore a backup (`cratekeeper restore`, or cluster.restore_from){advice}. To found a new registry instead, give it an empty store",
                     store.describe()
                 )));
             }
@@ -93,30 +119,7 @@ impl StoreOwnership for TarballStore {
     /// For a restart: checks that the store still belongs to this cluster and to the history in the data directory.
     fn confirm(&self, owner: StoreOwner) -> CheckFuture<'_> {
         let TarballStore(store) = self;
-        Box::pin(async move {
-            let asked = tokio::time::timeout(CONFIRM_TIMEOUT, store.claimed_by()).await;
-            let Ok(asked) = asked else {
-                let why = format!("{} did not respond in time", store.describe());
-                return Err(StoreProblem::Unavailable(why));
-            };
-            let Some(holder) = asked.map_err(unavailable)? else {
-                return Err(unclaimed(store, &owner.cluster));
-            };
-            let holder = read(&holder);
-            match (&holder.history, &owner.history) {
-                (Some(theirs), Some(ours)) if theirs != ours => {
-                    Err(StoreProblem::Refused(taken_over(store, &holder, &owner)))
-                }
-                _ if holder.cluster == owner.cluster => Ok(()),
-                _ => Err(StoreProblem::Refused(format!(
-                    "{} belongs to the cluster `{}`, but this node is a member of `{}`: configure the store that `{}` uses",
-                    store.describe(),
-                    holder.cluster,
-                    owner.cluster,
-                    owner.cluster
-                ))),
-            }
-        })
+        Box::pin(async move { confirm_claim(store, read_claim(store).await?.as_deref(), &owner) })
     }
 
     /// For a running node: forbids uploads while the other nodes use another store.
@@ -125,30 +128,59 @@ impl StoreOwnership for TarballStore {
     }
 }
 
+pub(super) async fn read_claim(store: &Store) -> Result<Option<String>, StoreProblem> {
+    let Ok(claim) = tokio::time::timeout(CONFIRM_TIMEOUT, store.claimed_by()).await else {
+        let why = format!("{} did not respond in time", store.describe());
+        return Err(StoreProblem::Unavailable(why));
+    };
+    claim.map_err(unavailable)
+}
+
+fn confirm_claim(
+    store: &Store,
+    claim: Option<&str>,
+    owner: &StoreOwner,
+) -> Result<(), StoreProblem> {
+    let holder = read(claim.ok_or_else(|| unclaimed(store, &owner.cluster))?);
+    match (&holder.history, &owner.history) {
+        (Some(theirs), Some(ours)) if theirs != ours => {
+            Err(StoreProblem::Refused(taken_over(store, &holder, owner)))
+        }
+        _ if holder.cluster == owner.cluster => Ok(()),
+        _ => Err(StoreProblem::Refused(format!(
+            "{} belongs to the cluster `{}`, but this node is a member of `{}`: configure the store that `{}` uses",
+            store.describe(),
+            holder.cluster,
+            owner.cluster,
+            owner.cluster
+        ))),
+    }
+}
+
 /// For a running node: returns why it could not start again with this store, if another cluster has taken it over.
 pub(super) async fn why_taken(
     store: &Store,
     here: &HistoryHead,
 ) -> Result<Option<String>, StoreProblem> {
-    let owner = StoreOwner {
-        cluster: here.cluster.clone(),
-        history: Some(here.history.clone()),
-        founder: None,
-    };
-    let ours = written(&owner);
-    match TarballStore(store.clone()).confirm(owner).await {
-        Ok(()) => Ok(None),
-        Err(StoreProblem::Unclaimed(why)) => Ok(Some(why)),
-        Err(StoreProblem::Refused(_)) => {
-            let holder = store.claimed_by().await.map_err(unavailable)?;
-            Ok(Some(format!(
-                "another cluster has taken over {}, which this registry still uses: the file CLUSTER there contains `{}`. This registry continues, but its nodes cannot restart. If it is the one to keep, stop the other cluster, and write `{ours}` to that file",
-                store.describe(),
-                holder.unwrap_or_default()
-            )))
-        }
-        Err(away) => Err(away),
-    }
+    Ok(claim_problem(store, read_claim(store).await?.as_deref(), here))
+}
+
+/// Like [`why_taken`], for a claim that the caller has read.
+pub(super) fn claim_problem(
+    store: &Store,
+    claim: Option<&str>,
+    here: &HistoryHead,
+) -> Option<String> {
+    let owner = owner_of(here);
+    let problem = confirm_claim(store, claim, &owner).err()?;
+    Some(match claim {
+        None => problem.to_string(),
+        Some(holder) => format!(
+            "another cluster has taken over {}, which this registry still uses: the file CLUSTER there contains `{holder}`. This registry continues, but its nodes cannot restart. If it is the one to keep, stop the other cluster, and write `{}` to that file",
+            store.describe(),
+            written(&owner)
+        ),
+    })
 }
 
 fn belongs_to_another(store: &Store, holder: &str, cluster: &str) -> StoreProblem {
@@ -181,8 +213,16 @@ pub(crate) fn claim_restored(store: Store, from: HistoryHead, take_over: TakeOve
                 None => store.claim(&ours).await.map_err(unavailable)?,
                 Some(holder) if holder == ours => holder,
                 Some(holder) => {
-                    may_take_over(&store, &read(&holder), &owner, &from, take_over)
-                        .map_err(StoreProblem::Refused)?;
+                    if let Err(mut why) =
+                        may_take_over(&store, &read(&holder), &owner, &from, take_over)
+                    {
+                        if read(&holder).history.is_some_and(|it| it != from.history) {
+                            why.push_str(
+                                &saved_events_advice(&store, Some(from.history.as_str())).await,
+                            );
+                        }
+                        return Err(StoreProblem::Refused(why));
+                    }
                     if take_over == TakeOver::Configured {
                         must_be_unused(&store).await?;
                     }
@@ -230,8 +270,13 @@ fn may_take_over(
 }
 
 fn unclaimed(store: &Store, cluster: &str) -> StoreProblem {
+    let question = if store.is_directory() {
+        "Is the share mounted?"
+    } else {
+        "Are bucket and prefix correct?"
+    };
     StoreProblem::Unclaimed(format!(
-        "{} is not the blob storage of the cluster `{cluster}`: it has no file CLUSTER. Is the share mounted? All nodes need one store, in S3 or in a directory that they share. If you moved the tarballs there, copy the file CLUSTER too",
+        "{} is not the blob storage of the cluster `{cluster}`: it has no file CLUSTER. {question} All nodes need one store, in S3 or in a directory that they share. If you moved the tarballs there, copy the file CLUSTER too. {REFILL_ADVICE}",
         store.describe()
     ))
 }
@@ -267,7 +312,9 @@ pub(super) fn records(store: &Store) -> Records {
                 // Without its share, a directory has no records either.
                 match store.claimed_by().await {
                     Ok(Some(_)) => Ok(None),
-                    Ok(None) => Err(format!("{} has no file CLUSTER", store.describe())),
+                    Ok(None) => {
+                        Err(format!("{} has no file CLUSTER. {REFILL_ADVICE}", store.describe()))
+                    }
                     Err(error) => Err(with_causes(&error)),
                 }
             })

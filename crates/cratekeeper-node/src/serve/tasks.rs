@@ -12,7 +12,7 @@ use cratekeeper_services::tasks::{Task, keep_running};
 use cratekeeper_services::webhooks::keep_delivering;
 use metrics_exporter_prometheus::PrometheusHandle;
 
-use super::{advisory_watch, store_watch, supervisor, sweep};
+use super::{advisory_watch, saving_events, store_watch, supervisor, sweep};
 use crate::config::Settings;
 
 const METRICS_UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
@@ -37,6 +37,9 @@ pub(super) fn start_leader_tasks(app: &Arc<App>, settings: &Settings) -> Vec<Tas
             run_scheduled_backups(app.cluster.clone(), app.store.clone(), spool, backup.clone())
         })
     }));
+    if settings.events_in_bucket {
+        tasks.push(on_leader("saved_events", app, saving_events::EventSaving::new));
+    }
     tasks
 }
 

@@ -41,6 +41,10 @@ impl Directory {
         Directory { root: Arc::from(root), mode, calls, store: store.cloned().map(Arc::new) }
     }
 
+    pub(super) fn within(&self, folder: &str) -> Directory {
+        Directory { root: Arc::from(self.root.join(folder)), ..self.clone() }
+    }
+
     pub(super) async fn get(&self, name: &str) -> Result<Option<Entry>, Cause> {
         let path = self.root.join(name);
         self.run(READ_WITHIN, move || read(&path)).await

@@ -1,10 +1,12 @@
 //! Validates `[backup]`, and the backup from which a new cluster starts.
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use cratekeeper_backup::{BackupSettings, PlaceSettings, Until, place};
-use cratekeeper_store::{S3Options, SettingSource};
+use cratekeeper_domain::Checksum;
+use cratekeeper_store::{S3Options, SAVED_EVENTS, SettingSource};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
@@ -22,7 +24,25 @@ const INTERVAL_MAX: Duration = Duration::from_secs(366 * 24 * 60 * 60);
 pub(crate) struct Stores {
     pub(crate) tarballs: TarballSettings,
     /// Connection to S3, for backups.
-    pub(crate) access: S3Options,
+    access: S3Options,
+}
+
+impl Stores {
+    /// Returns the connection to S3 for the backup at this location.
+    pub(crate) fn access_to(&self, location: &str) -> S3Options {
+        saved_events_access(location, &self.tarballs).unwrap_or_else(|| self.access.clone())
+    }
+}
+
+/// Returns the connection of the blob storage, if the location has its saved events. `[backup]` may describe another server or account.
+fn saved_events_access(location: &str, tarballs: &TarballSettings) -> Option<S3Options> {
+    let TarballSettings::S3(options) = tarballs else {
+        return None;
+    };
+    let path = Path::new(location.strip_prefix("s3://")?);
+    let events =
+        Path::new(&options.bucket).join(options.prefix.trim_matches('/')).join(SAVED_EVENTS);
+    path.starts_with(events).then(|| S3Options::clone(options))
 }
 
 pub(crate) fn stores(config: &ConfigFile) -> anyhow::Result<Stores> {
@@ -39,7 +59,7 @@ pub(super) fn settings(
     let Some(to) = &config.backup.to else {
         return Ok(None);
     };
-    let to = at("backup.to", to, config, tarballs)?;
+    let to = at("backup.to", to, access(config, tarballs)?)?;
     Ok(Some(BackupSettings {
         to,
         every,
@@ -62,20 +82,16 @@ pub(super) fn restore(
         );
         return Ok(None);
     };
+    let access = saved_events_access(from, tarballs).unwrap_or(access(config, tarballs)?);
     Ok(Some(RestoreSettings {
-        from: at("cluster.restore_from", from, config, tarballs)?,
+        from: at("cluster.restore_from", from, access)?,
         until: until.as_deref().map_or(Ok(Until::End), parse_until)?,
     }))
 }
 
-/// Parses a backup location. Both keys accept the same kinds of location, with the same connection settings.
-fn at(
-    key: &str,
-    text: &str,
-    config: &ConfigFile,
-    tarballs: &TarballSettings,
-) -> anyhow::Result<PlaceSettings> {
-    let place = place(text, access(config, tarballs)?).map_err(|error| incorrect(key, error))?;
+/// Parses a backup location.
+fn at(key: &str, text: &str, access: S3Options) -> anyhow::Result<PlaceSettings> {
+    let place = place(text, access).map_err(|error| incorrect(key, error))?;
     if let PlaceSettings::Directory(directory) = &place {
         let expected = "an absolute path, or \"s3://bucket/prefix\"";
         ensure!(directory.is_absolute(), invalid("backup location", text, expected, key));
@@ -139,12 +155,16 @@ fn every(text: &str) -> anyhow::Result<Duration> {
 }
 
 fn parse_until(text: &str) -> anyhow::Result<Until> {
+    if let Ok(Checksum(chain)) = Checksum::parse(text) {
+        return Ok(Until::Chain(chain));
+    }
     if let Ok(sequence) = text.parse() {
         return Ok(Until::Sequence(sequence));
     }
     let time = OffsetDateTime::parse(text, &Rfc3339);
     time.map(Until::Time).map_err(|_| {
-        let expected = "the sequence of an event, or a time such as \"2027-01-31T00:00:00Z\"";
+        let expected =
+            "the sequence or chain hash of an event, or a time such as \"2027-01-31T00:00:00Z\"";
         invalid("end", text, expected, "cluster.restore_until")
     })
 }
@@ -193,6 +213,7 @@ mod tests {
         assert_eq!(parse_until("17").expect("a sequence"), Until::Sequence(17));
         let time = parse_until("2027-01-31T00:00:00Z").expect("a time");
         assert!(matches!(time, Until::Time(_)));
+        assert_eq!(parse_until(&"11".repeat(32)).expect("a hash"), Until::Chain([0x11; 32]));
         assert!(parse_until("yesterday").is_err());
     }
 }

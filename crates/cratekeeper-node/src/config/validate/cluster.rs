@@ -7,7 +7,7 @@ use cratekeeper_cluster::{NodeRole, RaftOptions};
 use cratekeeper_domain::{Login, NEWEST_LEVEL, TokenText};
 
 use super::values::{at_least_one, host_and_port, incorrect, invalid, missing, within};
-use crate::config::file::Cluster;
+use crate::config::file::{Cluster, ConfigFile};
 use crate::config::secret::secret;
 use crate::config::settings::StartSettings;
 
@@ -63,10 +63,29 @@ fn found(cluster: &Cluster) -> anyhow::Result<StartSettings> {
     Ok(StartSettings::Found {
         cluster: own_id(cluster)?,
         peers: cluster.peers.clone(),
-        admin: Login::parse(&cluster.admin_login)
-            .map_err(|error| incorrect("cluster.admin_login", error))?,
+        admin: admin_login(cluster)?,
         admin_token: admin_token(cluster)?,
     })
+}
+
+/// Returns the start of a restored node, which always bootstraps, and the login of its administrator. A node that is configured to join may
+/// lack `cluster.id`, and then keeps that of the backup.
+pub(crate) fn restored_start(
+    config: &ConfigFile,
+    of_backup: &str,
+) -> anyhow::Result<(StartSettings, Login)> {
+    let admin = admin_login(&config.cluster)?;
+    let start = StartSettings::Found {
+        cluster: cluster_id("cluster.id", config.cluster.id.as_deref().unwrap_or(of_backup))?,
+        peers: config.cluster.peers.clone(),
+        admin: admin.clone(),
+        admin_token: None,
+    };
+    Ok((start, admin))
+}
+
+fn admin_login(cluster: &Cluster) -> anyhow::Result<Login> {
+    Login::parse(&cluster.admin_login).map_err(|error| incorrect("cluster.admin_login", error))
 }
 
 fn join(cluster: &Cluster) -> anyhow::Result<StartSettings> {

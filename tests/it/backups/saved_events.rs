@@ -1,0 +1,204 @@
+//! The leader saves events in the blob storage. A restore uses them, and names what it cannot recover.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use cratekeeper_tests::{Cli, Cluster, S3Server, Scratch, Setup, path_text, wait_for, wait_until};
+use serde_json::Value;
+
+use super::{copy, lose_everything, publish, write};
+use crate::operator_mistakes::refuses;
+
+fn saving() -> Setup {
+    Setup::nodes(1).set("backup.events_in_bucket", true)
+}
+
+fn restore(cluster: &Cluster, node: usize, from: &Path) -> Cli {
+    Cli::new("restore --take-over-store --from")
+        .arg(from)
+        .arg("--config")
+        .arg(cluster.nodes[node].config())
+}
+
+fn current_folder(store: &Path) -> PathBuf {
+    let history = fs::read_to_string(store.join("events/current")).unwrap_or_default();
+    store.join("events").join(history.trim())
+}
+
+/// Returns the manifest, once it has all events of the first node.
+async fn wait_saved(cluster: &Cluster, store: &Path) -> Value {
+    wait_for("all events are saved", async || {
+        let status = cluster.admin().cluster().await;
+        let sequence = cluster.admin().sequence().await;
+        let text = fs::read(current_folder(store).join("manifest.json")).ok()?;
+        let manifest: Value = serde_json::from_slice(&text).ok()?;
+        (manifest["history"] == status["history"] && manifest["last_sequence"] == sequence)
+            .then_some(manifest)
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_continues_with_the_events_saved_at_a_stop() {
+    let mut cluster = saving().start().await;
+    let (admin, store) = (cluster.admin(), cluster.store());
+    let (backup, events) = (cluster.scratch.path().join("backup"), store.join("events"));
+    let first = wait_saved(&cluster, &store).await;
+    publish(&admin, "early", 1).await;
+    cluster.cli("backup create --to").arg(&backup).ok().await;
+    publish(&admin, "late", 2).await;
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].wipe();
+
+    let restored = restore(&cluster, 0, &backup).succeeds().await;
+    assert!(restored.stdout.contains("saved in the blob storage"), "{}", restored.stdout);
+    assert!(!restored.stderr.contains("missing"), "{}", restored.stderr);
+    cluster.nodes[0].start_and_wait().await;
+    admin.download("late", "1.1.0").await.expect_status(200);
+    wait_saved(&cluster, &store).await;
+    lose_everything(&mut cluster);
+
+    let unknown =
+        restore(&cluster, 0, &events).arg("--until-chain").arg("ab".repeat(32)).fails().await;
+    assert!(unknown.contains("no event of the backup has the chain hash"), "{unknown}");
+    let chain = first["chain"].as_str().unwrap();
+    assert!(cluster.nodes[0].said().contains(chain));
+    restore(&cluster, 0, &events).args(["--until-chain", chain]).ok().await;
+    cluster.nodes[0].start_and_wait().await;
+    admin.download("early", "1.0.0").await.expect_status(404);
+
+    // A forgotten end of a restore must not drop everything that has happened since.
+    wait_saved(&cluster, &store).await;
+    lose_everything(&mut cluster);
+    cluster.nodes[0].set("cluster.restore_from", path_text(&events));
+    cluster.nodes[0].set("cluster.restore_until", chain);
+    cluster.nodes[0].start();
+    refuses(&mut cluster, 0, &["Remove cluster.restore_until"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_bucket_restores_a_registry_that_is_lost_again_before_a_save() {
+    const EVENTS: &str = "s3://crates/team/events";
+    let scratch = Scratch::new();
+    let s3 = S3Server::with_objects_as_files(&scratch).await;
+    let setup = saving()
+        .store(s3.store())
+        .set("tarballs.prefix", "team")
+        .set("backup.access_key_id", "another-account")
+        .set("backup.secret_access_key", "another-secret");
+    let mut cluster = setup.start_in(scratch).await;
+    wait_saved(&cluster, &s3.data().join("team")).await;
+    publish(&cluster.admin(), "anvils", 1).await;
+    assert!(!cluster.nodes[0].metrics().await.contains("cratekeeper_backup_"));
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].wipe();
+
+    cluster.nodes[0].start();
+    let advice = format!("`--set restore.from={EVENTS}`");
+    refuses(&mut cluster, 0, &[advice.as_str()]).await;
+    restore(&cluster, 0, Path::new(EVENTS)).ok().await;
+    cluster.nodes[0].wipe();
+
+    cluster.nodes[0].set("cluster.restore_from", EVENTS);
+    cluster.nodes[0].start_and_wait().await;
+    cluster.admin().download("anvils", "1.0.0").await.expect_status(200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_idle_leader_repairs_saved_events_but_only_in_its_own_store() {
+    let mut cluster = saving().start().await;
+    let store = cluster.store();
+    let manifest = wait_saved(&cluster, &store).await;
+    let folder = current_folder(&store);
+    let verify = || Cli::new("backup verify").arg(store.join("events"));
+
+    cluster.nodes[0].stop().await;
+    write(&folder.join(manifest["segments"][0]["file"].as_str().unwrap()), b"corrupt");
+    cluster.nodes[0].start_and_wait().await;
+    wait_until("the segment is repaired", async || verify().run().await.success).await;
+
+    write(&folder.join("manifest.json"), b"corrupt");
+    fs::remove_file(store.join("events/current")).unwrap();
+    wait_saved(&cluster, &store).await;
+    verify().ok().await;
+
+    write(&store.join("CLUSTER"), b"tests another-history\n");
+    fs::remove_dir_all(store.join("events")).unwrap();
+    cluster.nodes[0].stop().await;
+    assert!(cluster.nodes[0].said().contains("belongs to another registry"));
+    assert!(!store.join("events").exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_that_differs_from_the_saved_events_is_refused() {
+    let mut cluster = saving().start().await;
+    let (admin, store, volume) =
+        (cluster.admin(), cluster.store(), cluster.nodes[0].directory.clone());
+    let [backup, old_store, old_volume] =
+        ["backup", "old-store", "old-volume"].map(|name| cluster.scratch.path().join(name));
+    wait_saved(&cluster, &store).await;
+    cluster.nodes[0].stop().await;
+    copy(&store, &old_store);
+    copy(&volume, &old_volume);
+
+    // Like the volume of a former leader, the backup ends with events that the cluster replaces.
+    cluster.nodes[0].start_and_wait().await;
+    publish(&admin, "replaced", 1).await;
+    cluster.cli("backup create --to").arg(&backup).ok().await;
+    lose_everything(&mut cluster);
+    fs::remove_dir_all(&store).unwrap();
+    copy(&old_store, &store);
+    copy(&old_volume, &volume);
+    cluster.nodes[0].start_and_wait().await;
+    publish(&admin, "committed", 2).await;
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].wipe();
+
+    let refusal = restore(&cluster, 0, &backup).fails().await;
+    let folder = current_folder(&store);
+    assert!(refusal.contains(&format!("restore from {} instead", folder.display())), "{refusal}");
+
+    // Corrupt saved events do not prevent a restore.
+    write(&folder.join("manifest.json"), b"corrupt");
+    let restored = restore(&cluster, 0, &backup).succeeds().await;
+    assert!(restored.stderr.contains("cannot use the events"), "{}", restored.stderr);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_recovery_from_an_outdated_read_replica_names_its_gap() {
+    let mut cluster = Setup::nodes(1).start().await;
+    let reader = cluster.add_reader();
+    reader.unset("cluster.id");
+    reader.start_and_wait().await;
+    publish(&cluster.admin(), "kept", 1).await;
+    cluster.wait_converged().await;
+    cluster.nodes[1].kill();
+
+    publish(&cluster.admin(), "lost", 1).await;
+    let newest = cluster.admin().sequence().await;
+    wait_until("the voter records its progress", async || {
+        let files = fs::read_dir(cluster.store().join("nodes")).unwrap().flatten();
+        let mut records = files.filter_map(|file| fs::read_to_string(file.path()).ok());
+        records.any(|record| record.contains(&format!("\"sequence\":{newest}}}")))
+    })
+    .await;
+    cluster.nodes[0].kill();
+
+    let (backup, reader) = (cluster.scratch.path().join("backup"), &mut cluster.nodes[1]);
+    let create = Cli::new("backup create --without-packages --to").arg(&backup);
+    create.arg("--data-dir").arg(&reader.directory).arg("--config").arg(reader.config()).ok().await;
+    reader.wipe();
+    let restored = restore(&cluster, 1, &backup).args(["--output", "json"]).succeeds().await;
+    let result: Value = serde_json::from_str(&restored.stdout).unwrap();
+    let last = result["events"].as_u64().unwrap();
+    assert_eq!(result["missing_events"], newest - last);
+    let gap = format!("events {} to {newest} are missing", last + 1);
+    assert!(restored.stderr.contains(&gap), "{}", restored.stderr);
+
+    // Earlier manuals add this setting.
+    cluster.nodes[1].wipe();
+    restore(&cluster, 1, &backup).args(["--set", "cluster.start=found"]).ok().await;
+    cluster.nodes[1].start_and_wait().await;
+    cluster.admin_at(1).download("kept", "1.0.0").await.expect_status(200);
+    publish(&cluster.admin_at(1), "later", 1).await;
+}
