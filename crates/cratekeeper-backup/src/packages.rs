@@ -2,6 +2,8 @@
 //! layout, which keeps everything that was ever copied there. Packages in a bucket are copied only on request.
 
 use std::collections::HashSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -9,10 +11,11 @@ use cratekeeper_api::{CheckedTarballs, MissingTarball};
 use cratekeeper_domain::words::plural;
 use cratekeeper_store::{RecordStore, Store};
 use futures::{StreamExt, TryStreamExt, stream};
+use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use crate::archive::Archive;
-use crate::copies::{Copies, CopySpace, Origin, is_intact};
+use crate::copies::{Copies, CopyProgress, CopySpace, Origin, is_intact};
 use crate::last_uses::restore_last_uses;
 use crate::metadata::restore_metadata;
 use crate::source::Source;
@@ -25,7 +28,7 @@ const CLAIM: &str = "packages/CLUSTER";
 /// With the line break, both a directory and a bucket can read it. So a backup can move from one to the other.
 const OWNER: &[u8] = b"backup\n";
 /// Number of events whose packages are copied together.
-const EVENTS_PER_PAGE: u64 = 500;
+pub(crate) const EVENTS_PER_PAGE: u64 = 500;
 /// Maximum number of packages that are read at the same time to verify them.
 const READS_MAX: usize = 4;
 /// Maximum number of missing packages that a restore remembers, and that it names in a message. All of them can be missing.
@@ -64,16 +67,27 @@ pub struct RestoredPackages {
     /// Number of packages that were not looked for.
     pub unchecked: usize,
     /// If the backup has not copied the packages of all restored events: the last event up to which it has.
-    complete_until: Option<u64>,
+    pub(crate) complete_until: Option<u64>,
     /// Whether some records about public packages are neither in the store nor in the backup.
     pub lacks_metadata: bool,
 }
 
 impl RestoredPackages {
-    fn note_missing(&mut self, lacking: Vec<LackingTarball>) {
+    pub(crate) fn note_missing(&mut self, lacking: Vec<LackingTarball>) {
         self.missing_count += lacking.len();
         let kept = lacking.into_iter().take(MISSING_KEPT_MAX - self.missing.len());
         self.missing.extend(kept.map(|(needed, found)| needed.missing(found)));
+    }
+
+    pub fn json(&self) -> Value {
+        json!({
+            "copied": self.copied,
+            "bytes": self.bytes,
+            "missing_count": self.missing_count,
+            "missing": self.missing,
+            "unchecked": self.unchecked,
+            "lacks_metadata": self.lacks_metadata,
+        })
     }
 
     /// Says what is missing, in sentences for the operator.
@@ -92,6 +106,13 @@ impl RestoredPackages {
                 "the backup has not copied all packages after event {sequence}. To give up all later changes instead, restore to an empty data directory with `--until-sequence {sequence} --take-over-store`"
             )));
         }
+        problems.extend(self.other_problems());
+        problems
+    }
+
+    /// Like [`RestoredPackages::problems`], for a caller that lists the missing files itself.
+    pub fn other_problems(&self) -> Vec<String> {
+        let mut problems = Vec::new();
         let mut files = self.missing.iter().filter_map(|it| it.file.as_deref());
         if files.any(|name| name.starts_with(SBOM_FILE)) {
             problems.push("a missing SBOM affects only audits, so do not remove its release. Store it again with `cratekeeper sbom upload`, or that of the worker with `PUT /api/v1/sbom/result`".to_owned());
@@ -287,12 +308,14 @@ impl<'a> Additions<'a> {
     }
 }
 
-/// Puts everything that the events up to `until` need into the store `to`, as far as the backup has it.
+/// Puts everything that the events up to `until` need into the store `to`, as far as the backup has it. `at` follows the current event.
 pub async fn restore_packages(
     archive: &Archive,
     until: u64,
     to: &Store,
     space: &CopySpace,
+    at: &AtomicU64,
+    progress: Arc<CopyProgress>,
 ) -> anyhow::Result<RestoredPackages> {
     if let Err(error) = restore_last_uses(&archive.record_store, to).await {
         tracing::warn!(error = format!("{error:#}"), "cannot restore the last uses of releases");
@@ -304,7 +327,9 @@ pub async fn restore_packages(
     }
     let copies = match PackageArchive::find(&archive.record_store).await? {
         Some(PackageArchive(store)) => {
-            Some(Copies::new(Origin::Store(Box::new(store)), to.clone(), space).await?)
+            let mut copies = Copies::new(Origin::Store(Box::new(store)), to.clone(), space).await?;
+            copies.progress = progress;
+            Some(copies)
         }
         None => None,
     };
@@ -319,6 +344,7 @@ pub async fn restore_packages(
         let mut needed = removals.lasting(&archive.records_until(segment, until).await?)?;
         needs_metadata |= needed.iter().any(|it| it.needs_metadata);
         needed.retain(|it| copies.is_some() || !it.is_public);
+        let (events, mut done) = (segment.last.min(until) - segment.first, 0);
         for some in needed.chunks(LOOKED_FOR_MAX) {
             match &copies {
                 Some(copies) => {
@@ -332,6 +358,9 @@ pub async fn restore_packages(
                 }
                 None => restored.unchecked += some.len(),
             }
+
+            done += some.len() as u64;
+            at.store(segment.first + events * done / needed.len() as u64, Ordering::Relaxed);
             if logged_at.elapsed() >= LOGGED_EVERY {
                 logged_at = Instant::now();
                 let (copied, bytes) = (restored.copied, restored.bytes);

@@ -129,7 +129,7 @@ pub(crate) enum Command {
     Healthcheck(ops::HealthcheckArguments),
     /// Create, verify and show backups of the event log.
     Backup(OfNode),
-    /// Restore a backup to an empty data directory, as the first node of a new cluster.
+    /// Restore a backup to an empty data directory, as the first node of a new cluster. With --packages-only, refill lost blob storage instead.
     Restore(OfNode),
     /// Rebuild the index and other derived data of a stopped node, or verify them.
     Rebuild(OfNode),

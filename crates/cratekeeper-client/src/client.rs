@@ -138,6 +138,10 @@ impl Api {
         self.token.text()
     }
 
+    pub fn has_token(&self) -> bool {
+        self.token().is_some()
+    }
+
     pub fn get(&self, path: &[&str]) -> Call<'_> {
         self.call(Method::GET, path)
     }

@@ -5,6 +5,7 @@ mod certs;
 mod configuration;
 mod rebuild;
 mod recover;
+mod refill;
 mod restore;
 
 use std::path::PathBuf;

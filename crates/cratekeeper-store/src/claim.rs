@@ -7,8 +7,12 @@ use futures::future::BoxFuture;
 use crate::error::StoreError;
 use crate::store::Store;
 
+/// Ends each error about a store without a claim.
+pub const REFILL_ADVICE: &str =
+    "If its files are lost, run `cratekeeper restore --packages-only --from BACKUP`";
+
 #[derive(Debug, thiserror::Error)]
-#[error("{0} has no file CLUSTER; is it mounted?")]
+#[error("{0} has no file CLUSTER; is it mounted? {advice}", advice = REFILL_ADVICE)]
 struct Unclaimed(String);
 
 impl Store {

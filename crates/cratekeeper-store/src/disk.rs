@@ -19,6 +19,7 @@ use cratekeeper_base::with_causes;
 use parking_lot::Mutex;
 
 use self::volume::Volume;
+use crate::claim::REFILL_ADVICE;
 use crate::condition::Condition;
 use crate::directory_calls::{Calls, READ_WITHIN, WRITE_WITHIN};
 use crate::error::{StoreError, StoreResult, at};
@@ -58,7 +59,7 @@ enum DiskError {
         "an earlier write to {0} could not be synced; this node stores no more tarballs until it restarts"
     )]
     FsyncFailed(PathBuf),
-    #[error("{0} is not a blob storage directory; is the volume mounted?")]
+    #[error("{0} is not a blob storage directory; is the volume mounted? {advice}", advice = REFILL_ADVICE)]
     NoStore(PathBuf),
     #[error("{0} is a link to a directory that does not exist; is the volume mounted?")]
     Dangling(PathBuf),

@@ -55,7 +55,8 @@ events tail
 webhook test chat
 backup create --to /srv/backup
 backup verify /srv/backup
-restore --from /srv/backup --config /etc/cratekeeper/cratekeeper.toml";
+restore --from /srv/backup --config /etc/cratekeeper/cratekeeper.toml
+restore --packages-only --from s3://crates-backup/registry";
 
 pub(super) fn with_examples(command: Command) -> Command {
     let own = EXAMPLES.lines().filter(|line| line.split(' ').next() == Some(command.get_name()));

@@ -34,7 +34,7 @@ const EXAMPLES: &str = "  cratekeeper login https://crates.example.com && cratek
 `cratekeeper COMMAND --help` explains a command. The manual begins at docs/README.md, in the source code or in /usr/share/doc/cratekeeper.";
 
 /// Commands for which the caller chooses no registry, and the options that they do not need.
-const LOCAL: [&str; 13] = [
+const LOCAL: [&str; 12] = [
     "logout",
     "dev",
     "serve",
@@ -42,7 +42,6 @@ const LOCAL: [&str; 13] = [
     "certs",
     "healthcheck",
     "drain",
-    "restore",
     "rebuild",
     "metrics",
     "openapi",

@@ -343,7 +343,7 @@ impl Progress {
     }
 
     /// Also shows files and bytes. If `is_logged`, prints lines where there is no terminal.
-    fn add_files(&mut self, copied: Arc<CopyProgress>, is_logged: bool) {
+    pub(super) fn add_files(&mut self, copied: Arc<CopyProgress>, is_logged: bool) {
         let (bar, at) = (self.bar.clone(), self.at.clone());
         if !bar.is_hidden() {
             self.tasks.push(repeat(BAR_REFRESH, move || bar.set_message(format!("{copied}, "))));

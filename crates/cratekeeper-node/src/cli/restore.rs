@@ -28,6 +28,10 @@ pub(super) struct RestoreArguments {
     /// Backup to restore: a directory, or `s3://bucket/prefix`. For saved events, use the folder `events` of the blob storage.
     #[arg(long, value_name = "PLACE")]
     from: String,
+    /// Copy only the packages to the configured blob storage, while the nodes run. With --server and an admin token, also list the missing files that
+    /// were published after the backup.
+    #[arg(long, conflicts_with_all = ["until_sequence", "until_time", "until_chain", "take_over_store", "new_admin_token_file"])]
+    packages_only: bool,
     /// Last event to restore. Default: all events, including newer ones that are saved in the blob storage.
     #[arg(long, value_name = "SEQUENCE")]
     until_sequence: Option<u64>,
@@ -75,6 +79,11 @@ pub(super) async fn run(mut arguments: RestoreArguments, global: &Global) -> any
     let access = stores(&config)?.access_to(&arguments.from);
     let place = place_settings(&arguments.from, arguments.s3, access, global)?;
     let archive = Archive::open(&place.open().await?).await?;
+    if arguments.packages_only {
+        let refilled = Box::pin(super::refill::run(&archive, &settings, global)).await;
+        observed.stop().await;
+        return refilled;
+    }
 
     let store = serve::open_store(&settings.tarballs).await?;
     let plan = Box::pin(RestorePlan::new(archive, until, &settings, &store)).await?;
@@ -159,14 +168,7 @@ impl Done {
             "chain": hex::encode(self.target.chain),
             "sequence": now.sequence,
             "seconds": self.seconds,
-            "packages": {
-                "copied": packages.copied,
-                "bytes": packages.bytes,
-                "missing_count": packages.missing_count,
-                "missing": packages.missing,
-                "unchecked": packages.unchecked,
-                "lacks_metadata": packages.lacks_metadata,
-            },
+            "packages": packages.json(),
         })
     }
 

@@ -1,6 +1,7 @@
 //! Founds a cluster with the history of a backup, either at the first start as configured, or for `cratekeeper restore`.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use anyhow::Context;
 use cratekeeper_backup::{Archive, CopySpace, RestoredPackages, Until, order, restore_packages};
@@ -93,8 +94,15 @@ pub(crate) fn claim_for(
             let gap = Box::pin(plan.claim(&to.store, owner, take_over)).await?;
             let restoring = runtime.spawn(async move {
                 let StorePlace { store, space } = &*to;
-                let restored =
-                    restore_packages(&plan.archive, plan.target.sequence, store, space).await;
+                let restored = restore_packages(
+                    &plan.archive,
+                    plan.target.sequence,
+                    store,
+                    space,
+                    &AtomicU64::new(0),
+                    Arc::default(),
+                )
+                .await;
                 // Only restores to a bucket create it.
                 drop(tokio::fs::remove_dir_all(&space.spool).await);
                 restored

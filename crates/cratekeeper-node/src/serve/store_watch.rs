@@ -2,6 +2,7 @@
 //! rejects writes or other operations, or it lacks tarballs of published versions, because someone replaced it by an older copy.
 
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -14,7 +15,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::in_use;
-use super::store::why_taken;
+use super::refill_claim::complete_claim;
+use super::store::{claim_problem, read_claim};
 
 /// The leader looks for the claim each time it looks for questions, the other nodes every 12th time. This is about a minute.
 const CLAIM_EVERY_TICKS: u64 = 12;
@@ -47,15 +49,18 @@ const CHECKED_AGAIN: u64 = 10_000;
 
 /// Runs until it is aborted.
 pub(super) async fn watch(cluster: Cluster, store: Store) {
+    let was_replaced = AtomicBool::new(false);
     tokio::join!(
-        watch_claim(&cluster, &store),
+        watch_claim(&cluster, &store, &was_replaced),
         watch_writes(&cluster, &store),
         watch_operations(&cluster, &store),
-        watch_tarballs(&cluster, &store)
+        watch_tarballs(&cluster, &store, &was_replaced)
     );
 }
 
-async fn watch_claim(cluster: &Cluster, store: &Store) {
+/// Sets `was_replaced` when the claim returns or changes, because the store may then lack files that it had before.
+async fn watch_claim(cluster: &Cluster, store: &Store, was_replaced: &AtomicBool) {
+    let mut last_claim: Option<Option<String>> = None;
     let mut ticks = interval(in_use::LOOK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     for tick in 0_u64.. {
@@ -68,12 +73,27 @@ async fn watch_claim(cluster: &Cluster, store: &Store) {
         if leads {
             in_use::answer(store, &here).await;
         }
-        if !leads && !tick.is_multiple_of(CLAIM_EVERY_TICKS) {
+        let is_settled = matches!(last_claim, Some(Some(_))) && !store.has(StoreProblemKind::Taken);
+        if !leads && is_settled && !tick.is_multiple_of(CLAIM_EVERY_TICKS) {
             continue;
         }
-        let Ok(taken) = why_taken(store, &here).await else {
+
+        let Ok(claim) = read_claim(store).await else {
+            // A directory that has lost its claim fails like one that is not mounted.
+            if store.is_directory() {
+                last_claim = Some(None);
+            }
             continue;
         };
+        let previous = last_claim.replace(claim.clone());
+        if let Some(text) = &claim {
+            was_replaced.fetch_or(previous.is_some_and(|it| it != claim), Ordering::Relaxed);
+            if leads && let Err(error) = complete_claim(cluster, store, &here, text).await {
+                tracing::warn!(error = %format!("{error:#}"), "cannot update the file CLUSTER");
+            }
+        }
+
+        let taken = claim_problem(store, claim.as_deref(), &here);
         if store.note(StoreProblemKind::Taken, taken.clone()) {
             match taken {
                 Some(problem) => tracing::error!("{problem}"),
@@ -113,10 +133,14 @@ async fn watch_operations(cluster: &Cluster, store: &Store) {
 }
 
 /// Checks whether the store has the tarball of every version.
-async fn watch_tarballs(cluster: &Cluster, store: &Store) {
+async fn watch_tarballs(cluster: &Cluster, store: &Store, was_replaced: &AtomicBool) {
     let (mut checked, mut gaps) = (None, VecDeque::new());
     let mut recheck_at = Instant::now() + RECHECK_INTERVAL;
     loop {
+        if was_replaced.swap(false, Ordering::Relaxed) {
+            checked = None;
+        }
+
         let was_ready = cluster.readiness().ready;
         let next = if Instant::now() >= recheck_at {
             let before = gaps.len();
@@ -257,7 +281,7 @@ fn report(store: &Store, gaps: &VecDeque<Gap>) {
         let named = missing.iter().take(MISSING_LISTED_MAX);
         let named: Vec<_> = named.map(ToString::to_string).collect();
         format!(
-            "{} lacks at least {} files of published packages: {}. Was it replaced by an older copy, or was a backup without packages restored? Copy the missing files from the store that the nodes used before, or publish or push them again",
+            "{} lacks at least {} files of published packages: {}. Was it replaced by an older copy, or was a backup without packages restored? Run `cratekeeper restore --packages-only --from BACKUP`, copy the missing files from the store that the nodes used before, or publish or push them again",
             store.describe(),
             missing.len(),
             named.join("; ")
