@@ -2,6 +2,7 @@
 
 mod bad_entries;
 mod bucket_packages;
+mod configured_token;
 mod corrupt_volumes;
 mod losses;
 mod lost_files;

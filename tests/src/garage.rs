@@ -44,9 +44,20 @@ pub(crate) async fn prepare(config: &Path) -> (String, String) {
     })
     .await;
     let key = ask(config, &["key", "create", "ck"]);
-    let allow = ["bucket", "allow", "--read", "--write", "--owner", BUCKET];
-    ask(config, &[&allow[..], &["--key", "ck"]].concat());
+    allow_key(config);
     (field(&key, "Key ID:"), field(&key, "Secret key:"))
+}
+
+/// Garage deletes only empty buckets, so the old one gets another name.
+pub(crate) fn replace_bucket(config: &Path) {
+    ask(config, &["bucket", "alias", BUCKET, "lost"]);
+    ask(config, &["bucket", "unalias", BUCKET]);
+    ask(config, &["bucket", "create", BUCKET]);
+    allow_key(config);
+}
+
+fn allow_key(config: &Path) {
+    ask(config, &["bucket", "allow", "--read", "--write", "--owner", BUCKET, "--key", "ck"]);
 }
 
 fn ask(config: &Path, arguments: &[&str]) -> String {

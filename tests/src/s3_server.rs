@@ -60,6 +60,17 @@ impl S3Server {
         S3Server::start_with(scratch, address, S3Server::product(), &[]).await
     }
 
+    /// Starts Garage, whichever server the other tests use.
+    pub async fn garage(scratch: &Scratch) -> S3Server {
+        S3Server::start_with(scratch, Ipv4Addr::LOCALHOST, Some("garage".to_owned()), &[]).await
+    }
+
+    /// Replaces Garage's bucket with an empty one of the same name.
+    pub fn lose_bucket(&self) {
+        let Program::Garage(config) = &self.program else { panic!("the server is not Garage") };
+        garage::replace_bucket(config);
+    }
+
     /// Returns the name of the server that replaces the one of this package.
     pub fn product() -> Option<String> {
         std::env::var("CRATEKEEPER_S3").ok().filter(|name| !name.is_empty())

@@ -183,6 +183,7 @@ pub fn order(
         records: Arc::new(move || records(&runtime, archive.clone(), target.sequence)),
         claim_store,
         admin_token: None,
+        is_admin_token_optional: false,
         progress,
     }
 }

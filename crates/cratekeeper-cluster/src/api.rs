@@ -197,8 +197,10 @@ pub struct Restore {
     pub records: Arc<dyn Fn() -> RecordBatches + Send + Sync>,
     /// Called after the history was verified and before it takes effect. Transfers the tarball store to the new history.
     pub claim_store: StoreCheck,
-    /// A new token for an administrator of the restored history.
+    /// A new token for an administrator of the restored history. A token that the history knows stays as it is, even if it was revoked.
     pub admin_token: Option<(Login, TokenId, TokenHash)>,
+    /// Whether the restore continues without that token if the account is not an active administrator.
+    pub is_admin_token_optional: bool,
     /// Called with the number of events restored so far.
     pub progress: Arc<dyn Fn(u64) + Send + Sync>,
 }

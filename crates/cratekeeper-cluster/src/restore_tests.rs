@@ -106,6 +106,7 @@ impl History {
             }),
             claim_store: Arc::new(|_| Box::pin(async { Ok(()) })),
             admin_token: None,
+            is_admin_token_optional: false,
             progress: Arc::new(|_| {}),
         }
     }

@@ -55,6 +55,7 @@ impl Backup {
                 receiver
             }),
             admin_token: None,
+            is_admin_token_optional: false,
             progress: Arc::new(|_| {}),
         }
     }

@@ -287,13 +287,21 @@ fn continue_history(
     };
     let (node, mut events) =
         continue_restored_history(&installation, restored, &founder.me.incarnation);
-    if let Some((login, token, hash)) = &restore.admin_token {
+    if let Some((login, token, hash)) = &restore.admin_token
+        && !replay.knows_token(hash).map_err(failed)?
+    {
         let stream = StreamId::Account(login.clone());
         let StreamState::Account(account) = replay.stream(&stream).map_err(failed)? else {
             return Err(format!("cannot read the account `{login}`"));
         };
-        let issued = issue_after_restore(account.as_deref(), login, token.clone(), *hash);
-        events.push(issued.map_err(|rejection| rejection.sentence)?);
+        match issue_after_restore(account.as_deref(), login, token.clone(), *hash) {
+            Ok(issued) => events.push(issued),
+            Err(_) if restore.is_admin_token_optional => tracing::warn!(
+                %login,
+                "cannot add the configured admin token: this account is not an active administrator. Run `cratekeeper token recover LOGIN` for another one"
+            ),
+            Err(rejection) => return Err(rejection.sentence),
+        }
     }
     let proposed = encode_append(&Append {
         read: Vec::new(),

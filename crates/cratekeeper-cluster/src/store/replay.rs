@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use cratekeeper_domain::{Format, RecordedEvent, StreamId, StreamState};
+use cratekeeper_domain::{Format, RecordedEvent, StreamId, StreamState, TokenHash};
 use cratekeeper_wire::pb::{event as pb, state};
 use cratekeeper_wire::{CHAIN_START, decode_record};
 
@@ -106,6 +106,11 @@ impl Replay {
     pub(crate) fn stream(&mut self, stream: &StreamId) -> Result<StreamState, StorageError> {
         let folded = FoldedStream::load(self.flush()?, stream)?;
         Ok(StreamState::clone(&folded.state))
+    }
+
+    /// Returns whether any account has ever had a token or session with this hash.
+    pub(crate) fn knows_token(&mut self, hash: &TokenHash) -> Result<bool, StorageError> {
+        Ok(self.flush()?.get(Family::Tokens, &hash.0)?.is_some())
     }
 
     /// Returns the number of packages that are not crates, such as container images.

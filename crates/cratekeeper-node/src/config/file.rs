@@ -232,7 +232,7 @@ pub(super) struct Cluster {
     pub(super) peers: Vec<String>,
     /// Login of the first administrator.
     pub(super) admin_login: String,
-    /// First token of that administrator. Default: generated, and written to `<data_dir>/admin-token`.
+    /// First token of that administrator. `restore_from` also adds it, unless the backup knows it. Default: generated, and written to `<data_dir>/admin-token`.
     pub(super) admin_token: Option<Secret>,
     /// File that contains this token.
     pub(super) admin_token_file: Option<String>,

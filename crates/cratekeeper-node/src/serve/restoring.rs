@@ -5,7 +5,9 @@ use std::sync::atomic::AtomicU64;
 
 use anyhow::Context;
 use cratekeeper_backup::{Archive, CopySpace, RestoredPackages, Until, order, restore_packages};
+use cratekeeper_base::random_bytes;
 use cratekeeper_cluster::{Restore, StoreCheck, StoreProblem, has_node};
+use cratekeeper_domain::TokenId;
 use cratekeeper_store::Store;
 use tokio::runtime::Handle;
 
@@ -21,7 +23,7 @@ pub(super) async fn configured(
     settings: &Settings,
     store: &Store,
 ) -> anyhow::Result<Option<Restore>> {
-    let (Some(RestoreSettings { from, until }), StartSettings::Found { .. }) =
+    let (Some(RestoreSettings { from, until }), StartSettings::Found { admin, admin_token, .. }) =
         (&settings.restore, &settings.start)
     else {
         return Ok(None);
@@ -46,7 +48,14 @@ pub(super) async fn configured(
     let place = StorePlace::new(settings, store);
     let take_over = TakeOver::Configured;
     let claim = claim_for(plan, place, take_over, Arc::new(report));
-    Ok(Some(order(archive, target, claim, Arc::new(|_| {}))))
+
+    // The old token may be lost with the volumes, and the chart then generates another one.
+    let id = TokenId::from_random(random_bytes());
+    Ok(Some(Restore {
+        admin_token: admin_token.as_ref().map(|token| (admin.clone(), id, token.hash())),
+        is_admin_token_optional: true,
+        ..order(archive, target, claim, Arc::new(|_| {}))
+    }))
 }
 
 fn report(packages: RestoredPackages, gap: RestoreGap) {
