@@ -1275,6 +1275,28 @@ tests:
       - expr: count by (alertname) (ALERTS{alertname="CratekeeperBackupFailing", alertstate="firing"})
         eval_time: 4h
         exp_samples: []
+  - name: "CratekeeperEventsNotSaved fires: the leader has failed for ten minutes"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_saved_events_lag_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '0+60x10'
+      - series: 'cratekeeper_saved_events_lag_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1"}'
+        values: '0x10'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperEventsNotSaved", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="CratekeeperEventsNotSaved"}'
+            value: 1
+  - name: "CratekeeperEventsNotSaved stays quiet: it has failed for two minutes"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_saved_events_lag_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '0x8 60 120'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperEventsNotSaved", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
   - name: "CratekeeperUpstreamUnreachable fires: requests fail, and the last answer came in the first minute"
     interval: 1m
     input_series:

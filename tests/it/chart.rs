@@ -1,6 +1,7 @@
 //! The Helm chart. Helm 3 and 4 render every scenario, and the result is checked as a whole. Invalid values are refused, and upgrades
 //! keep what must not change.
 
+mod backups;
 mod cache;
 mod every_pod;
 mod first_install;
@@ -109,7 +110,7 @@ fn chart_and_release_have_the_same_version() {
 }
 
 /// Each row is `(--set …, part of the error message)`.
-const WRONG: [(&[&str], &str); 52] = [
+const WRONG: [(&[&str], &str); 53] = [
     (
         &[
             "ingress.enabled=true",
@@ -189,6 +190,7 @@ const WRONG: [(&[&str], &str); 52] = [
     (&["backup.cronJob.enabled=true"], "backup.cronJob.enabled needs backup.to"),
     (&["docsWorker.image=toolchain"], "only the scopes read and docs"),
     (&["sbomWorker.image=worker"], "only the scopes read and sbom"),
+    (&["backup.bucketPackages=true"], "backup.bucketPackages needs backup.to"),
     (&["restore.until=5"], "restore.until needs restore.from"),
     (&["tarballs.s3.encryption=kms"], "aws:kms"),
     (&["trustedCa.configMap=a", "trustedCa.secret=b"], "are both set"),

@@ -1,8 +1,10 @@
 //! Scheduled backups, and a restore after most or all volumes are lost.
 
 use cratekeeper_tests::{Client, Package};
+use serde_json::{Value, json};
 
 use crate::harness::{GUIDE, NODES, Release, block, eventually};
+use crate::install::install_from_readme;
 
 const RECOVERY: &str = "docs/operate/disaster-recovery.md";
 
@@ -89,7 +91,7 @@ async fn the_last_volume_recovers_a_lost_quorum(release: &Release) {
     release.run(&lose_volumes).await;
 
     // The steps share a variable, so they need one shell.
-    let steps = ["--cascade=orphan", "rescue.nodes", "kubectl wait", "patch pv", "restore.from"];
+    let steps = ["--cascade=orphan", "rescue.nodes", "kubectl wait", "patch pv", "helm upgrade"];
     let commands = steps.map(|marker| block(RECOVERY, marker)).join("\n");
     let output = release.run(&commands.replace("s3://crates-backup", &place)).await;
     assert!(output.contains("last log entry: term"), "{output}");
@@ -99,6 +101,51 @@ async fn the_last_volume_recovers_a_lost_quorum(release: &Release) {
     assert_ne!(release.healthy().await.history, before.history);
     release.upgrade("--set restore.from=").await;
     release.terminal.follow(GUIDE, "helm test").await;
+}
+
+scenario!(
+    the_bucket_alone_restores_a_deleted_namespace,
+    "deleted",
+    Mistake {
+        file: "templates/_config.tpl",
+        right: "if .eventsInBucket",
+        wrong: "if .eventsinBucket",
+        noticed: "the bucket has all events",
+    }
+);
+async fn the_bucket_alone_restores_a_deleted_namespace(release: &Release) {
+    install_from_readme(release, "").await;
+    let (cargo, old_token) = (release.cargo("developer"), release.token());
+    cargo.ok(&cargo.library("precious", "1.0.0", ""), &["publish", "--allow-dirty"]).await;
+    let request = json!({"name": "leaked", "scopes": ["read"]});
+    let (id, revoked_token) = release.internal().create_token("admin", &request).await;
+    release.run(&format!("cratekeeper token revoke {id}")).await;
+    let before = release.healthy().await;
+    wait_for_saved_events(release, before.sequence).await;
+
+    install_from_readme(release, "--set restore.from=s3://crates/events").await;
+
+    assert!(release.token() != old_token, "the Secret has survived");
+    assert_ne!(release.healthy().await.history, before.history);
+    release.terminal.follow(GUIDE, "helm test").await;
+
+    // Cargo still has the old token.
+    cargo.forget();
+    let project = cargo.library("app", "1.0.0", "precious = { version = '1', registry = 'mine' }");
+    cargo.ok(&project, &["build"]).await;
+    let refusal = release.public().with_token(&revoked_token).download("precious", "1.0.0").await;
+    assert!(refusal.text().contains("was revoked; log in"), "{}", refusal.text());
+}
+
+async fn wait_for_saved_events(release: &Release, sequence: u64) {
+    let verify =
+        release.terminal.adapted(&block("docs/operate/backup.md", "verify s3://crates/events"));
+    eventually("the bucket has all events", 120, async || {
+        let outcome = release.terminal.try_run(&format!("{verify} --output json")).await;
+        let report = serde_json::from_str::<Value>(&outcome.stdout);
+        report.is_ok_and(|report| report["sequence"].as_u64() >= Some(sequence))
+    })
+    .await;
 }
 
 /// Returns a place for backups in a new bucket.

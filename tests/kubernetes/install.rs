@@ -51,8 +51,14 @@ scenario!(
         noticed: "a download without a token",
     }
 );
-/// Without its two commands of Docker, which need public images. `images` has pushed that tag.
 async fn the_readme_installs_a_registry_that_cargo_can_use(release: &Release) {
+    install_from_readme(release, "").await;
+    use_private_registry(release).await;
+}
+
+/// Deletes the namespace, and follows README.md with these additional flags. Skips its two commands of Docker, which need public
+/// images. `images` has pushed that tag.
+pub(crate) async fn install_from_readme(release: &Release, flags: &str) {
     let terminal = &release.terminal;
     release.run(&format!("kubectl delete namespace {}", terminal.namespace)).await;
     let preparation = terminal
@@ -60,7 +66,8 @@ async fn the_readme_installs_a_registry_that_cargo_can_use(release: &Release) {
         .replace("=KEY_ID", "=$AWS_ACCESS_KEY_ID")
         .replace("=SECRET", "=$AWS_SECRET_ACCESS_KEY");
     release.run(&format!("docker() {{ :; }}\n{preparation}")).await;
-    terminal.follow("README.md", "helm install crates").await;
+    let install = format!("{} {flags}", block("README.md", "helm install crates"));
+    release.run(&terminal.adapted(&install)).await;
 
     let load_balancer = format!(
         "kubectl create ingress own --class traefik --rule '{}/*={NODES}:80,tls=own-tls' \
@@ -70,7 +77,6 @@ async fn the_readme_installs_a_registry_that_cargo_can_use(release: &Release) {
     release.run(&load_balancer).await;
     release.installed().await;
     assert_eq!(release.pods().await.len(), 3);
-    use_private_registry(release).await;
 }
 
 scenario!(

@@ -260,6 +260,8 @@ async fn install_previous_release(release: &Release) {
     let old = release
         .install_commands()
         .trim_end()
+        // That chart rejects values that it does not know.
+        .replace("eventsInBucket: true", "packages: true")
         .replace("deploy/helm/cratekeeper", &chart.to_string_lossy());
     release.run(&format!("{old} --set 'config.packages.formats={{npm,pypi,image}}'")).await;
     release.installed().await;

@@ -392,6 +392,11 @@ backup:
   every: ""
   # -- Also back up the packages, if they are on a disk. Turn this off only if something else backs up that volume.
   packages: true
+  # -- Also back up the packages if they are in a bucket, so that you can refill a lost one. The first backup copies all of them.
+  bucketPackages: false
+  # -- Save new events in the registry's own bucket within a minute, so that it can restore lost volumes. Needs no `backup.to`. Whoever can read the
+  # bucket can then read the event log (docs/operate/backup.md).
+  eventsInBucket: false
   cronJob:
     # -- Create the backups with a CronJob instead of the leader. The alerts of the chart do not cover it, so monitor failed jobs.
     enabled: false
@@ -458,9 +463,10 @@ sbomWorker:
       memory: 4Gi
 
 restore:
-  # -- Backup to restore when the cluster is bootstrapped: `s3://bucket/prefix` or an absolute path on an extra volume. Ignored by a cluster that already has data.
+  # -- Backup to restore when the cluster is bootstrapped: `s3://bucket/prefix` or an absolute path on an extra volume. With `backup.eventsInBucket`, it can
+  # be `s3://BUCKET/events`. Ignored by a cluster that already has data.
   from: ""
-  # -- Last event to restore: its sequence number, or a time (RFC 3339). Empty: all events.
+  # -- Last event to restore: its sequence number, its chain hash, or a time (RFC 3339). Empty: all events.
   until: ""
 
 rescue:

@@ -47,3 +47,5 @@ metrics:
 backup:
   to: s3://crates-backup/cratekeeper
   every: 1h
+  bucketPackages: true
+  eventsInBucket: true

@@ -416,6 +416,14 @@ groups:
           summary: Backups fail
           description: "{{ $value | humanize }} backups of {{ $labels.job }} {{ $labels.namespace }} failed within 6 hours."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-backup-failing.md
+      - alert: CratekeeperEventsNotSaved
+        expr: max by (namespace, job) (cratekeeper_saved_events_lag_seconds) > 300
+        labels:
+          severity: warning
+        annotations:
+          summary: Events are not saved in the bucket
+          description: "The leader of {{ $labels.job }} {{ $labels.namespace }} has been unable to save its events for {{ $value | humanizeDuration }}."
+          runbook_url: https://cratekeeper.example/runbooks/cratekeeper-events-not-saved.md
       - alert: CratekeeperUpstreamUnreachable
         expr: |
           sum by (namespace, job, upstream) (increase(cratekeeper_upstream_requests_total{outcome="unavailable"}[10m])) > 0

@@ -21,6 +21,9 @@
 {{- if and .Values.backup.every (not .Values.backup.to) -}}
 {{- fail "backup.every needs backup.to: set it to s3://bucket/prefix or an absolute path" -}}
 {{- end -}}
+{{- if and .Values.backup.bucketPackages (or (not .Values.backup.to) (eq (toString .Values.backup.packages) "false")) -}}
+{{- fail "backup.bucketPackages needs backup.to and backup.packages: set the first to another bucket, and leave the second true" -}}
+{{- end -}}
 {{- if and .Values.backup.cronJob.enabled (or .Values.backup.every (not .Values.backup.to)) -}}
 {{- fail "backup.cronJob.enabled needs backup.to, and replaces backup.every: set the first, and leave the second empty" -}}
 {{- end -}}

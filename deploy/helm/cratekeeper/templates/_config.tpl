@@ -78,9 +78,7 @@ because other names would mean another CA. */}}
 {{- $policy := dict -}}
 {{- range $key, $source := .Values.policy }}{{ if $source }}{{ $_ := set $policy $key $source }}{{ end }}{{ end -}}
 {{- with $policy }}{{ $_ := set $config "policy" . }}{{ end -}}
-{{- with .Values.backup }}
-{{- if and .to (not .cronJob.enabled) }}{{ $_ := set $config "backup" (dict "to" .to "every" (default nil .every) "packages" (ternary false nil (eq (toString .packages) "false"))) }}{{ end -}}
-{{- end -}}
+{{- with include "cratekeeper.backupConfig" .Values.backup | fromJson }}{{ $_ := set $config "backup" . }}{{ end -}}
 {{- toJson $config -}}
 {{- end -}}
 
@@ -90,6 +88,17 @@ because other names would mean another CA. */}}
 {{- if or .Values.signIn .Values.webhooks (.Values.config).old_tokens }}yes{{ end -}}
 {{- range .Values.issuers }}{{ if not .keys_file }}yes{{ end }}{{ end -}}
 {{- range .Values.upstreams }}{{ if not .offline }}yes{{ end }}{{ end -}}
+{{- end -}}
+
+{{/* Argument: the values in `backup`. Older releases reject the keys about buckets, so they are set only if true. */}}
+{{- define "cratekeeper.backupConfig" -}}
+{{- $config := dict -}}
+{{- if and .to (not .cronJob.enabled) -}}
+{{- $config = dict "to" .to "every" (default nil .every) "packages" (ternary false nil (eq (toString .packages) "false")) -}}
+{{- if .bucketPackages }}{{ $_ := set $config "bucket_packages" true }}{{ end -}}
+{{- end -}}
+{{- if .eventsInBucket }}{{ $_ := set $config "events_in_bucket" true }}{{ end -}}
+{{- toJson $config -}}
 {{- end -}}
 
 {{- define "cratekeeper.tarballsConfig" -}}

@@ -3,6 +3,7 @@
 {{- $name := printf "%s-backup" (include "cratekeeper.fullname" $) -}}
 {{- $args := list "backup" "create" "--to" $.Values.backup.to "--config" "/etc/cratekeeper/cratekeeper.toml" -}}
 {{- if eq (toString $.Values.backup.packages) "false" }}{{ $args = append $args "--without-packages" }}{{ end -}}
+{{- if $.Values.backup.bucketPackages }}{{ $args = append $args "--bucket-packages" }}{{ end -}}
 {{- $volumes := append (default list $.Values.extraVolumes) (dict "name" "config" "configMap" (dict "name" (include "cratekeeper.fullname" $))) -}}
 {{- $mounts := append (default list $.Values.extraVolumeMounts) (dict "name" "config" "mountPath" "/etc/cratekeeper" "readOnly" true) -}}
 {{- /* For packages on their way from the nodes to a bucket. */ -}}

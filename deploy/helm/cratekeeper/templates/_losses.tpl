@@ -1,0 +1,26 @@
+{{/* One sentence for the notes: what the loss of blob storage, or of the nodes' volumes, would cost. */}}
+{{- define "cratekeeper.losses" -}}
+{{- $config := include "cratekeeper.stableConfig" . | fromJson -}}
+{{- $backup := default dict $config.backup -}}
+{{- $savesEvents := and $backup.events_in_bucket (ge (int (default 25 $config.cluster.feature_level_max)) 25) -}}
+{{- if .Values.backup.cronJob.enabled -}}
+{{- $backup = dict "to" .Values.backup.to "packages" .Values.backup.packages "bucket_packages" .Values.backup.bucketPackages -}}
+{{- end -}}
+
+{{- $isBucket := eq .Values.tarballs.kind "s3" -}}
+{{- $storage := ternary (printf "s3://%v/" $config.tarballs.bucket) (printf "%v/" $config.tarballs.directory) $isBucket -}}
+{{- $to := printf "%v/" $backup.to -}}
+{{- $hasEvents := and $backup.to (not (hasPrefix "/var/lib/cratekeeper/" $to)) -}}
+{{- $endpoint := toString $config.tarballs.endpoint -}}
+{{- $isApart := or (not (hasPrefix $storage $to)) (ne $endpoint (default $endpoint ($config.backup).endpoint)) -}}
+{{- $hasPackages := and $backup.to $isApart (ne (toString $backup.packages) "false") (or $backup.bucket_packages (not $isBucket)) -}}
+
+{{- $packages := ternary "all packages" "the packages since the last backup" (not $hasPackages) -}}
+{{- $changes := ternary "the whole registry" "the changes since the last backup" (not $hasEvents) -}}
+{{- if or $isBucket (include "cratekeeper.sharedDisk" .) -}}
+{{- if $savesEvents }}{{ $changes = "the last minute of changes" }}{{ end -}}
+Losing the {{ ternary "bucket" "shared volume" $isBucket }} would cost {{ $packages }}; losing all node volumes would cost {{ $changes }}.
+{{- else -}}
+Losing the volume would cost {{ if and $hasEvents (not $hasPackages) }}all packages, and {{ end }}{{ $changes }}.
+{{- end -}}
+{{- end -}}
