@@ -78,9 +78,11 @@ fn without_sign(parts: &Parts) -> Option<String> {
 fn sign_in(parts: &Parts, app: &App) -> Result<Response, ApiError> {
     let public_url = &app.settings.public_url;
     // Each admission adds a sign. A second one is allowed, because the key for cookies may have changed right after the first.
-    if without_sign(parts).is_some_and(|address| address.ends_with(SIGNED_IN)) {
+    let parameters = parts.uri.query().unwrap_or_default().rsplit('&');
+    if parameters.take(2).eq([SIGNED_IN; 2]) {
+        // A reload keeps the signs, so it would fail again.
         return Err(ApiError::forbidden(format!(
-            "your browser does not send the cookie for documentation. Allow cookies of {public_url}, and open this page again"
+            "your browser does not send the cookie for documentation. Allow cookies of {public_url}, and open the documentation from there"
         )));
     }
     // A browser must not load the sign-in page as a script or style.

@@ -45,6 +45,8 @@ async fn hashes_from_events_open_no_documentation() {
     // A browser that drops the cookie is admitted only once more.
     let again = pass_admission(&reader.with_token(bob.token()), &back).await;
     reader.with_token(bob.token()).get(&again).await.expect_status(403);
+    let searched = format!("{page}?search=signed-in&signed-in");
+    reader.with_token(bob.token()).get(&searched).await.expect_status(302);
 }
 
 #[tokio::test(flavor = "multi_thread")]
