@@ -167,6 +167,22 @@ impl KnownRecords {
         self.add(today, Some(record), false);
     }
 
+    /// Returns the known numbers of a day whose stored record has lost writes. That alone is not a gap, because some S3 servers let nodes overwrite
+    /// each other. So this node also reads the previous day again, which is missing if the whole store was lost.
+    pub(super) fn note_lost_writes(&mut self, stored: &Content) -> Option<PackedCounts> {
+        let known = self.record(stored.day)?;
+        if known.shared.iter().all(|(node, at_ms)| stored.shared.get(node) >= Some(at_ms)) {
+            return None;
+        }
+
+        let counts = known.counts.clone();
+        if let Some((_, previous)) = self.days.range_mut(..stored.day).next_back() {
+            previous.is_final = false;
+        }
+        self.is_reading = true;
+        Some(counts)
+    }
+
     /// Returns the first day to which a write of some node may still arrive.
     pub(super) fn first_open_day(&self) -> Option<Date> {
         self.nodes.as_ref()?.awaited().filter_map(|node| self.last_day_of(node)).min()

@@ -391,10 +391,13 @@ impl Downloads {
         // If the store was slow, downloads of later days may be waiting.
         anyhow::ensure!(!self.has_left(today), "the day has ended");
 
-        let was_known = self.known.lock().has_record(today);
+        let has_shared = *self.shared_on.lock() == Some(day_number(today));
+        let was_known = has_shared || self.known.lock().has_record(today);
         // A record that existed before is lost.
         let new_record = || Content::new(today, was_known);
         let mut content = stored.unwrap_or_else(new_record);
+        let remembered = self.known.lock().note_lost_writes(&content).unwrap_or_default();
+
         let new = self.own.lock().send(today, node, milliseconds(now), arrived);
         let lost = self.own.lock().lost_writes(&content);
         content.counts.lacks_some |= lost.len() > REPEATABLE_WRITES;
@@ -403,6 +406,7 @@ impl Downloads {
             for sent in lost.iter().chain([&new]) {
                 content.counts.add_all(&sent.counts);
             }
+            content.counts.mark_used(&remembered);
             content.shared.insert(new.node, new.at_ms);
             anyhow::Ok((content.pack()?, Record::new(&content)?))
         });
@@ -819,6 +823,42 @@ mod tests {
         first.share(last).await;
         second.share(last).await;
         assert_eq!([&first, &second].map(|node| node.complete_since(last)), [None; 2]);
+    }
+
+    #[tokio::test]
+    async fn a_leader_notices_a_loss_after_another_node_has_written() {
+        // The days whose records are lost, and the last gap.
+        for (lost, gap) in [(0..4, 3), (3..4, 0)] {
+            let (store, [leader, other]) = cluster();
+            for day in 0..4 {
+                other.pull();
+                other.share(NOON + day * DAY).await;
+                leader.lead(NOON + day * DAY).await;
+            }
+            for time in lost.map(|day: u32| NOON + day * DAY) {
+                std::fs::remove_file(store.path().join(name_of(time.date()))).unwrap();
+            }
+
+            let now = NOON + 3 * DAY + SHARE_INTERVAL;
+            other.restarted().share(now).await;
+            leader.lead(now).await;
+            assert_eq!(leader.last_use(now).await, (Some(3), gap));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_restarted_node_notices_the_loss_of_the_newest_record() {
+        let (store, [mut node]) = cluster();
+        let (records, data) = (node.downloads.records.clone(), tempfile::tempdir().unwrap());
+        node.lead(NOON).await;
+
+        let now = NOON + DAY;
+        for gap in [0, 1] {
+            node.downloads = Downloads::resume(records.clone(), data.path());
+            node.lead(now).await;
+            assert_eq!(node.last_use(now).await, (None, gap));
+            std::fs::remove_file(store.path().join(name_of(now.date()))).unwrap();
+        }
     }
 
     #[tokio::test]

@@ -136,6 +136,15 @@ impl Counts {
         }
     }
 
+    /// Marks these versions as used. Adds no numbers, because their nodes may repeat them.
+    pub(super) fn mark_used(&mut self, others: &PackedCounts) {
+        others.for_each_package(|package, versions| {
+            for (version, _) in counts_in(versions) {
+                self.add(package, version, Count::default());
+            }
+        });
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.packages.is_empty() && !self.lacks_some
     }
