@@ -116,7 +116,15 @@ async fn a_refill_needs_a_backup_of_this_cluster_with_packages() {
     assert_snapshot!(of_id, @"the backup is of the cluster `tests`, but cluster.id is `ours`");
     assert!(!store.join("CLUSTER").exists());
 
-    let of_packages = refusal(refill(&cluster, &events)).await;
+    // The command cannot notice that both --from and --server are wrong.
+    refill(&cluster, &foreign).login(&other.public_url, &other.admin_token).ok().await;
+    let admin = cluster.admin();
+    let is_reported =
+        async || admin.cluster().await["findings"].to_string().contains("was refilled for");
+    wait_until("the leader reports the claim", is_reported).await;
+
+    let of_packages = refusal(refill_as_admin(&cluster, &events)).await;
     assert_snapshot!(of_packages, @"1 package file is still missing");
-    assert!(store.join("CLUSTER").exists(), "nodes need the claim to accept the file again");
+    let is_final = async || !fs::read_to_string(store.join("CLUSTER")).unwrap().contains("refill");
+    wait_until("the leader completes the claim", is_final).await;
 }

@@ -1,7 +1,7 @@
 //! The claim of blob storage that `restore --packages-only` refills.
 //!
-//! A backup cannot show whether its cluster was restored later, and nodes exit at the claim of another history. So unless the registry reports its
-//! history, the claim is provisional, and the leader completes it. Until then, it looks like a founder's claim, which older releases accept, too.
+//! Nodes exit at the claim of another history. A backup cannot show whether its cluster was restored later, and `--server` may name a restored copy.
+//! So the claim is provisional, and a leader that uses the store completes it. Until then, it looks like a founder's claim, which older releases accept.
 
 use anyhow::ensure;
 use cratekeeper_backup::Archive;
@@ -11,7 +11,7 @@ use cratekeeper_store::Store;
 
 use super::store::{owner_of, read, written};
 
-/// In a provisional claim, this and the backup's history replace the founder.
+/// In a provisional claim, this and the expected history replace the founder.
 const PROVISIONAL: &str = "refill-of-";
 
 /// Claims an unclaimed store, and refuses that of another cluster. `registry` must share events with the backup. Returns whether the claim was missing.
@@ -21,14 +21,16 @@ pub(crate) async fn claim_for_refill(
     registry: Option<&HistoryHead>,
 ) -> anyhow::Result<bool> {
     let backup = &archive.manifest.owner;
-    let owner = match registry {
-        Some(head) => owner_of(head),
-        None => StoreOwner {
-            cluster: backup.cluster.clone(),
-            history: None,
-            founder: Some(format!("{PROVISIONAL}{}", backup.history)),
-        },
+    let (cluster, expected, advice) = match registry {
+        Some(head) => (&head.cluster, &head.history, "Check --server and the section [tarballs]"),
+        None => (
+            &backup.cluster,
+            &backup.history,
+            "If this backup is of the same registry, pass --server and an admin token to confirm that",
+        ),
     };
+    let founder = Some(format!("{PROVISIONAL}{expected}"));
+    let owner = StoreOwner { cluster: cluster.clone(), history: None, founder };
     let ours = written(&owner);
 
     let was_missing = store.claimed_by().await?.is_none();
@@ -44,18 +46,13 @@ pub(crate) async fn claim_for_refill(
         holder.cluster,
         owner.cluster
     );
-    if provisional_history(&holder).is_some() {
+
+    let provisional = provisional_history(&holder);
+    if provisional.is_some() && registry.is_some() {
         store.reclaim(&claim, &ours).await?;
-    } else if let Some(history) = &holder.history {
-        let (expected, advice) = match registry {
-            Some(head) => (&head.history, "Check --server and the section [tarballs]"),
-            None => (
-                &backup.history,
-                "If the cluster was restored after this backup, pass --server and an admin token to confirm that",
-            ),
-        };
+    } else if let Some(history) = holder.history.as_deref().or(provisional) {
         ensure!(
-            history == expected,
+            history == expected.as_str(),
             "cannot refill {place}: it belongs to the history {history}, not to {expected}. {advice}"
         );
     } else if holder.founder.is_some() {
@@ -72,27 +69,44 @@ fn provisional_history(holder: &StoreOwner) -> Option<&str> {
     holder.founder.as_deref()?.strip_prefix(PROVISIONAL)
 }
 
-/// Called on the leader: replaces a provisional claim. Nodes of a history from before the backup must not get the store.
+/// Returns a message for the operator if the claim is provisional.
+pub(super) fn provisional_problem(
+    store: &Store,
+    claim: &str,
+    here: &HistoryHead,
+) -> Option<String> {
+    let holder = read(claim);
+    let history = provisional_history(&holder)?;
+    Some(format!(
+        "{} was refilled for the history {history}, and this registry has not claimed it. If it belongs to this registry, repeat `cratekeeper restore --packages-only` with its backup, --server and an admin token. Or write `{}` to the file CLUSTER there",
+        store.describe(),
+        written(&owner_of(here))
+    ))
+}
+
+/// Called on the leader: replaces a provisional claim for its history or an earlier one. Returns the problem with any other provisional claim.
 pub(super) async fn complete_claim(
     cluster: &Cluster,
     store: &Store,
     here: &HistoryHead,
     claim: &str,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Option<String>> {
     let holder = read(claim);
-    let Some(of_backup) = provisional_history(&holder) else {
-        return Ok(());
+    let Some(expected) = provisional_history(&holder) else {
+        return Ok(None);
     };
 
     let events = cluster.stream_events(&StreamId::Installation, None, usize::MAX)?;
     let is_ancestor = events.iter().any(|recorded| match &recorded.event {
         Event::Installation(InstallationEvent::HistoryRestored { from_history, .. }) => {
-            from_history == of_backup
+            from_history == expected
         }
         _ => false,
     });
-    if is_ancestor || here.history == of_backup {
-        store.reclaim(claim, &written(&owner_of(here))).await?;
+    if !is_ancestor && here.history != expected {
+        return Ok(provisional_problem(store, claim, here));
     }
-    Ok(())
+
+    store.reclaim(claim, &written(&owner_of(here))).await?;
+    Ok(None)
 }

@@ -13,6 +13,7 @@ use cratekeeper_store::{
 };
 
 use super::in_use::must_be_unused;
+use super::refill_claim::provisional_problem;
 
 /// Time limit for the check at a start. An unreachable store must not prevent the start.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
@@ -157,15 +158,17 @@ fn confirm_claim(
     }
 }
 
-/// For a running node: returns why it could not start again with this store, if another cluster has taken it over.
+/// For a running node: returns why it must delete nothing in this store, if that may belong to another cluster.
 pub(super) async fn why_taken(
     store: &Store,
     here: &HistoryHead,
 ) -> Result<Option<String>, StoreProblem> {
-    Ok(claim_problem(store, read_claim(store).await?.as_deref(), here))
+    let claim = read_claim(store).await?;
+    let claim = claim.as_deref();
+    Ok(claim_problem(store, claim, here).or_else(|| provisional_problem(store, claim?, here)))
 }
 
-/// Like [`why_taken`], for a claim that the caller has read.
+/// For a running node: returns why it could not start again with this claim.
 pub(super) fn claim_problem(
     store: &Store,
     claim: Option<&str>,

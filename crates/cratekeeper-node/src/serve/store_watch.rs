@@ -86,14 +86,19 @@ async fn watch_claim(cluster: &Cluster, store: &Store, was_replaced: &AtomicBool
             continue;
         };
         let previous = last_claim.replace(claim.clone());
-        if let Some(text) = &claim {
-            was_replaced.fetch_or(previous.is_some_and(|it| it != claim), Ordering::Relaxed);
-            if leads && let Err(error) = complete_claim(cluster, store, &here, text).await {
-                tracing::warn!(error = %format!("{error:#}"), "cannot update the file CLUSTER");
-            }
+        if claim.is_some() && previous.is_some_and(|it| it != claim) {
+            was_replaced.store(true, Ordering::Relaxed);
         }
 
-        let taken = claim_problem(store, claim.as_deref(), &here);
+        let mut taken = claim_problem(store, claim.as_deref(), &here);
+        if leads && let Some(text) = &claim {
+            match complete_claim(cluster, store, &here, text).await {
+                Ok(problem) => taken = taken.or(problem),
+                Err(error) => {
+                    tracing::warn!(error = %format!("{error:#}"), "cannot update the file CLUSTER");
+                }
+            }
+        }
         if store.note(StoreProblemKind::Taken, taken.clone()) {
             match taken {
                 Some(problem) => tracing::error!("{problem}"),
