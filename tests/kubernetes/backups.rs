@@ -44,7 +44,8 @@ scenario!(
 );
 async fn a_backup_of_the_cron_job_restores_the_registry(release: &Release) {
     let place = create_bucket(release).await;
-    release.install("").await;
+    // Saved events would hide an incomplete backup.
+    release.install("--set backup.eventsInBucket=false").await;
     let package = Package::new("precious", "1.0.0");
     release.publish(&package).await;
     let schedule = "--set backup.cronJob.enabled=true --set 'backup.cronJob.schedule=* * * * *'";

@@ -14,10 +14,11 @@ const LOSSES: &str = r#"--set-json=extraObjects=[{"apiVersion": "v1", "kind": "C
 #[test]
 fn the_notes_say_what_each_loss_would_cost() {
     let Some(helm) = Helm::installed().pop() else { return };
-    let cases: [&[&str]; 7] = [
+    let cases: [&[&str]; 8] = [
         &[],
         &[BUCKET, SAVES_EVENTS],
         &[BUCKET, SAVES_EVENTS, "--set=config.cluster.feature_level_max=24"],
+        &[BUCKET, COPIES_PACKAGES, "--set=backup.to=/tmp/backup"],
         &[BUCKET, "--set=backup.to=s3://crates-backup"],
         &[BUCKET, COPIES_PACKAGES, "--set=backup.to=s3://crates/backup"],
         &[BUCKET, COPIES_PACKAGES],
@@ -32,6 +33,7 @@ fn the_notes_say_what_each_loss_would_cost() {
     assert_snapshot!(lines.join("\n"), @r"
     Losing the volume would cost the whole registry.
     Losing the bucket would cost all packages; losing all node volumes would cost the last minute of changes.
+    Losing the bucket would cost all packages; losing all node volumes would cost the whole registry.
     Losing the bucket would cost all packages; losing all node volumes would cost the whole registry.
     Losing the bucket would cost all packages; losing all node volumes would cost the changes since the last backup.
     Losing the bucket would cost all packages; losing all node volumes would cost the changes since the last backup.

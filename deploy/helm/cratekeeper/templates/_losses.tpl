@@ -10,10 +10,12 @@
 {{- $isBucket := eq .Values.tarballs.kind "s3" -}}
 {{- $storage := ternary (printf "s3://%v/" $config.tarballs.bucket) (printf "%v/" $config.tarballs.directory) $isBucket -}}
 {{- $to := printf "%v/" $backup.to -}}
-{{- $hasEvents := and $backup.to (not (hasPrefix "/var/lib/cratekeeper/" $to)) -}}
+{{- /* The pods' /tmp is an emptyDir. */ -}}
+{{- $hasBackup := and $backup.to (not (hasPrefix "/tmp/" $to)) -}}
+{{- $hasEvents := and $hasBackup (not (hasPrefix "/var/lib/cratekeeper/" $to)) -}}
 {{- $endpoint := toString $config.tarballs.endpoint -}}
 {{- $isApart := or (not (hasPrefix $storage $to)) (ne $endpoint (default $endpoint ($config.backup).endpoint)) -}}
-{{- $hasPackages := and $backup.to $isApart (ne (toString $backup.packages) "false") (or $backup.bucket_packages (not $isBucket)) -}}
+{{- $hasPackages := and $hasBackup $isApart (ne (toString $backup.packages) "false") (or $backup.bucket_packages (not $isBucket)) -}}
 
 {{- $packages := ternary "all packages" "the packages since the last backup" (not $hasPackages) -}}
 {{- $changes := ternary "the whole registry" "the changes since the last backup" (not $hasEvents) -}}
