@@ -35,7 +35,7 @@ pub struct Target {
     pub chain: [u8; 32],
 }
 
-/// Determines the last event. Fails if it is outside of the backup, or between events of one request.
+/// Determines the last event. Fails if it is outside of the backup, or if a sequence or time splits the events of one request.
 pub async fn target(archive: &Archive, until: Until) -> anyhow::Result<Target> {
     let manifest = &archive.manifest;
     ensure!(manifest.last_sequence > 0, "the backup is empty");
@@ -65,7 +65,7 @@ pub async fn target(archive: &Archive, until: Until) -> anyhow::Result<Target> {
     Ok(Target { sequence, chain })
 }
 
-/// Reads no later segment than the one with this hash, because these may be forged or corrupt.
+/// Ignores all later events, even if they claim to belong to the same request, because they may be forged.
 async fn find_chain(archive: &Archive, wanted: [u8; 32]) -> anyhow::Result<Target> {
     for segment in &archive.manifest.segments {
         let records = archive.records(segment).await?;
@@ -73,7 +73,6 @@ async fn find_chain(archive: &Archive, wanted: [u8; 32]) -> anyhow::Result<Targe
         for (index, record) in records.iter().enumerate() {
             chain = chain_hash(chain, leaf_hash(record));
             if chain == wanted {
-                must_not_split_requests(&records, index + 1)?;
                 return Ok(Target { sequence: segment.first + index as u64, chain });
             }
         }

@@ -25,13 +25,28 @@ fn current_folder(store: &Path) -> PathBuf {
     store.join("events").join(history.trim())
 }
 
+fn read_manifest(store: &Path) -> Option<Value> {
+    let text = fs::read(current_folder(store).join("manifest.json")).ok()?;
+    serde_json::from_slice(&text).ok()
+}
+
+/// Returns the newest event of the first node, once a record in `nodes/` names it.
+async fn wait_recorded(cluster: &Cluster) -> u64 {
+    wait_for("the voter records its progress", async || {
+        let newest = cluster.admin().sequence().await;
+        let files = fs::read_dir(cluster.store().join("nodes")).ok()?.flatten();
+        let mut records = files.filter_map(|file| fs::read_to_string(file.path()).ok());
+        records.any(|record| record.contains(&format!("\"sequence\":{newest}}}"))).then_some(newest)
+    })
+    .await
+}
+
 /// Returns the manifest, once it has all events of the first node.
 async fn wait_saved(cluster: &Cluster, store: &Path) -> Value {
     wait_for("all events are saved", async || {
         let status = cluster.admin().cluster().await;
         let sequence = cluster.admin().sequence().await;
-        let text = fs::read(current_folder(store).join("manifest.json")).ok()?;
-        let manifest: Value = serde_json::from_slice(&text).ok()?;
+        let manifest = read_manifest(store)?;
         (manifest["history"] == status["history"] && manifest["last_sequence"] == sequence)
             .then_some(manifest)
     })
@@ -165,6 +180,76 @@ async fn a_backup_that_differs_from_the_saved_events_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_restore_can_exclude_events_that_another_writer_appended() {
+    let mut cluster = saving().start().await;
+    let (admin, store) = (cluster.admin(), cluster.store());
+    let (backup, events) = (cluster.scratch.path().join("backup"), store.join("events"));
+    publish(&admin, "kept", 1).await;
+    cluster.cli("backup create --to").arg(&backup).ok().await;
+    cluster.nodes[0].stop().await;
+    let genuine = read_manifest(&store).unwrap();
+    let chain = genuine["chain"].as_str().unwrap();
+    assert!(cluster.nodes[0].said().contains(chain));
+
+    // The CLI is the other writer. It appends an account and a token with a valid chain.
+    cluster.nodes[0].set("backup.events_in_bucket", false);
+    cluster.nodes[0].start_and_wait().await;
+    admin.publisher("intruder").await;
+    cluster.cli("backup create --without-packages --to").arg(current_folder(&store)).ok().await;
+    Cli::new("backup verify").arg(&events).ok().await;
+
+    for (command, has_warning) in [
+        (restore(&cluster, 0, &backup), true),
+        (restore(&cluster, 0, &events).args(["--until-chain", chain]), false),
+    ] {
+        lose_everything(&mut cluster);
+        let stderr = command.succeeds().await.stderr;
+        assert_eq!(stderr.contains("has newer events"), has_warning, "{stderr}");
+        cluster.nodes[0].start_and_wait().await;
+        admin.download("kept", "1.0.0").await.expect_status(200);
+        let history = admin.history().await;
+        assert!(!history.iter().any(|event| event.to_string().contains("intruder")));
+    }
+
+    // The last history has saved nothing. The configuration alone must not replace it with the older one.
+    publish(&admin, "unsaved", 5).await;
+    wait_recorded(&cluster).await;
+    lose_everything(&mut cluster);
+    cluster.nodes[0].set("backup.events_in_bucket", true);
+    cluster.nodes[0].set("cluster.restore_from", path_text(&events));
+    cluster.nodes[0].start();
+    refuses(&mut cluster, 0, &["restored later than this backup"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_leader_continues_the_saved_events() {
+    let cluster = Setup::nodes(3).set("backup.events_in_bucket", true).start().await;
+    let (store, first) = (cluster.store(), cluster.leader().await);
+
+    // The first leader returns to a manifest that another node has extended.
+    for (name, leader) in [("anvils", (first + 1) % 3), ("hammers", first)] {
+        publish(&cluster.admin(), name, 1).await;
+        cluster.transfer_leader(leader).await;
+        publish(&cluster.admin(), &format!("more-{name}"), 1).await;
+        wait_saved(&cluster, &store).await;
+    }
+    Cli::new("backup verify").arg(store.join("events")).ok().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_feature_level_that_prevents_saving_counts_as_lag() {
+    let mut cluster = saving().set("cluster.feature_level_max", 24).start().await;
+    wait_until("the leader reports lag", async || {
+        cluster.nodes[0].metric("cratekeeper_saved_events_lag_seconds").await > Some(0.0)
+    })
+    .await;
+
+    cluster.nodes[0].stop().await;
+    assert!(cluster.nodes[0].said().contains("below feature level 25"));
+    assert!(!cluster.store().join("events").exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_recovery_from_an_outdated_read_replica_names_its_gap() {
     let mut cluster = Setup::nodes(1).start().await;
     let reader = cluster.add_reader();
@@ -175,13 +260,7 @@ async fn a_recovery_from_an_outdated_read_replica_names_its_gap() {
     cluster.nodes[1].kill();
 
     publish(&cluster.admin(), "lost", 1).await;
-    let newest = cluster.admin().sequence().await;
-    wait_until("the voter records its progress", async || {
-        let files = fs::read_dir(cluster.store().join("nodes")).unwrap().flatten();
-        let mut records = files.filter_map(|file| fs::read_to_string(file.path()).ok());
-        records.any(|record| record.contains(&format!("\"sequence\":{newest}}}")))
-    })
-    .await;
+    let newest = wait_recorded(&cluster).await;
     cluster.nodes[0].kill();
 
     let (backup, reader) = (cluster.scratch.path().join("backup"), &mut cluster.nodes[1]);

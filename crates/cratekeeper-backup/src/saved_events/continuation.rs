@@ -1,6 +1,6 @@
 //! What blob storage knows about the time after a backup: newer saved events, and how far the nodes had come.
 
-use anyhow::ensure;
+use anyhow::{anyhow, ensure};
 use cratekeeper_cluster::recorded_sequence;
 use cratekeeper_store::Store;
 use cratekeeper_wire::backup::BrokenBackup;
@@ -16,7 +16,14 @@ pub async fn add_saved_events(
     match newer_events(archive, store).await {
         Ok(Some(saved)) => archive.extend(saved),
         Ok(None) => {}
-        Err(error) => return error.downcast::<BrokenBackup>().map(Some),
+        Err(error) => {
+            let end = archive.manifest.last_sequence;
+            return error.downcast::<BrokenBackup>().map(Some).map_err(|error| {
+                anyhow!(
+                    "cannot add the saved events: {error:#}. To use only this backup, add `--until-sequence {end}`, or set cluster.restore_until (chart: restore.until)"
+                )
+            });
+        }
     }
     Ok(None)
 }
@@ -35,7 +42,7 @@ async fn newer_events(archive: &Archive, store: &Store) -> anyhow::Result<Option
         ours == theirs,
         "the {end} events of this backup differ from the {saved_end} events that its cluster saved in the blob storage. \
          The volume of a former leader can end with changes that were never acknowledged. In that case, restore from {} instead. \
-         To use only this backup, add `--until-sequence {end}`, or set cluster.restore_until (chart: restore.until)",
+         Otherwise, the saved events may be forged",
         saved.record_store.location()
     );
 
@@ -48,11 +55,15 @@ async fn newer_events(archive: &Archive, store: &Store) -> anyhow::Result<Option
     Ok((end < saved_end).then_some(saved))
 }
 
+/// Returns the newest event that a history has saved, or 0 if none can be read.
+pub async fn newest_saved_event(store: &Store, history: &str) -> u64 {
+    let saved = find(store, history).await.unwrap_or_default();
+    saved.map_or(0, |it| it.manifest.last_sequence)
+}
+
 /// Returns the newest event that a history is known to have committed, or 0. Nodes record that about every ten seconds.
 pub async fn newest_known_event(store: &Store, history: &str) -> anyhow::Result<u64> {
-    // The records of the nodes matter most if the saved events cannot be read.
-    let saved = find(store, history).await.unwrap_or_default();
-    let mut newest = saved.map_or(0, |it| it.manifest.last_sequence);
+    let mut newest = newest_saved_event(store, history).await;
 
     let records = store.node_records();
     let mut entries = records.list_all().await?;

@@ -32,7 +32,7 @@ pub(super) struct RestoreArguments {
     /// were published after the backup.
     #[arg(long, conflicts_with_all = ["until_sequence", "until_time", "until_chain", "take_over_store", "new_admin_token_file"])]
     packages_only: bool,
-    /// Last event to restore. Default: all events, including newer ones that are saved in the blob storage.
+    /// Last event to restore. Default: all events, and with `backup.events_in_bucket` also newer ones in the blob storage.
     #[arg(long, value_name = "SEQUENCE")]
     until_sequence: Option<u64>,
     /// Restore events up to and including this time (RFC 3339).

@@ -1,8 +1,8 @@
 //! Compares a backup with what the blob storage knows: which events to restore, whether that would undo a later restore, and what is lost.
 
 use cratekeeper_backup::{
-    Archive, Target, Until, add_saved_events, earlier_restore, newest_known_event, saved_history,
-    target,
+    Archive, Target, Until, add_saved_events, earlier_restore, newest_known_event,
+    newest_saved_event, saved_history, target,
 };
 use cratekeeper_cluster::{HistoryHead, StoreOwner, StoreProblem};
 use cratekeeper_store::Store;
@@ -41,9 +41,11 @@ impl RestorePlan {
         store: &Store,
     ) -> anyhow::Result<RestorePlan> {
         let in_backup = archive.manifest.last_sequence;
-        let corruption = match until {
-            Until::End => Box::pin(add_saved_events(&mut archive, store)).await?,
-            Until::Sequence(_) | Until::Time(_) | Until::Chain(_) => None,
+        // Without the setting, the operator has not chosen to trust the writers of the bucket.
+        let corruption = if until == Until::End && settings.events_in_bucket {
+            Box::pin(add_saved_events(&mut archive, store)).await?
+        } else {
+            None
         };
 
         let target = target(&archive, until).await?;
@@ -97,7 +99,8 @@ impl RestorePlan {
         match self.earlier_restore {
             None => Ok(()),
             Some(end) => Err(StoreProblem::Refused(format!(
-                "this registry was already restored up to event {}, and has continued since. Remove cluster.restore_until (chart: restore.until) to restore its newest events. To drop these, set it to {end}",
+                "this registry was already restored up to event {}, and has continued since. Remove cluster.restore_until (chart: restore.until) to restore its newest events. To drop these, set it to {end}. \
+                 If you know of no such restore, they may be forged: run `cratekeeper restore --take-over-store --until-chain HASH` instead",
                 self.target.sequence
             ))),
         }
@@ -113,8 +116,8 @@ impl RestorePlan {
         if saved.as_ref() != Some(&self.archive.manifest.owner.history) {
             return Ok(false);
         }
-        // Without the setting, that history may have run for years.
-        Ok(self.saves_events || newest_known_event(store, history).await? == 0)
+        // If a node has started with that history, it may have run for years without saving.
+        Ok(newest_known_event(store, history).await? == 0)
     }
 
     async fn find_gap(
@@ -138,6 +141,13 @@ impl RestorePlan {
             gap.warnings.push(format!(
                 "at least the events {first} to {newest} are missing: the blob storage shows that the registry had committed them. \
                  If a newer volume or backup exists, restore that instead. Otherwise, repeat the lost publishes, removals and token revocations"
+            ));
+        }
+
+        if !self.saves_events && first <= newest_saved_event(store, history).await {
+            gap.warnings.push(format!(
+                "{} has newer events, which were not restored. If you trust everyone who can write there, restore again with backup.events_in_bucket = true",
+                store.saved_events(history).location()
             ));
         }
 

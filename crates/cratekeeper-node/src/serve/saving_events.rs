@@ -69,6 +69,17 @@ impl EventSaving {
         Ok(())
     }
 
+    /// Counts the wait as lag, but not as a failure, because it is part of an upgrade.
+    fn note_low_level(&mut self) {
+        if self.failing_since.is_none() {
+            self.failing_since = Some(Instant::now());
+            tracing::warn!(
+                "cannot save events in the blob storage below feature level {}. Upgrade all nodes, and remove `cluster.feature_level_max`",
+                Feature::DOCS_PROOF.level
+            );
+        }
+    }
+
     async fn must_own_store(&self, head: &HistoryHead) -> anyhow::Result<()> {
         let store = &self.app.store;
         let owner = current_owner(store)
@@ -97,7 +108,7 @@ impl EventSaving {
 impl LeaderTask for EventSaving {
     /// Needs no quorum: applied events are committed, and matter most when the other nodes are lost.
     fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
-        let saves = cluster.is_leader() && may_save(cluster);
+        let saves = cluster.is_leader();
         let lag = self.failing_since.filter(|_| saves).map_or(0.0, |it| it.elapsed().as_secs_f64());
         metrics::gauge!("cratekeeper_saved_events_lag_seconds").set(lag);
         saves.then(|| cluster.time_ms())
@@ -108,6 +119,11 @@ impl LeaderTask for EventSaving {
             if turn.is_first {
                 *self = EventSaving::new(Arc::clone(&self.app));
             }
+            if !may_save(&self.app.cluster) {
+                self.note_low_level();
+                return Duration::ZERO;
+            }
+
             let sequence = *self.app.cluster.sequence().borrow();
             let unchanged = self.saved.filter(|(saved, _)| *saved == sequence);
             if unchanged.is_some_and(|(_, at)| at.elapsed() < IDLE_INTERVAL) {
