@@ -45,6 +45,7 @@ fn events(criterion: &mut Criterion) {
 fn judging(criterion: &mut Criterion) {
     let rules = Rules {
         own_index_urls: vec!["sparse+https://crates.example.org/index/".to_owned()],
+        upstream_index_urls: Vec::new(),
         allowed_registries: None,
         unpacked_bytes_max: 512 << 20,
         entries_max: 100_000,

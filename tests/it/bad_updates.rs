@@ -53,7 +53,7 @@ async fn an_update_with_a_refusing_proxy_stops_at_the_first_node() {
     let proxy = ScriptedServer::start(|_| None).await;
     let address = proxy.url().replace("http://", "");
     let url = format!("http://user:{PROXY_PASSWORD}@{address}");
-    let cause = format!("the proxy {address} (to bypass it, add `127.0.0.1` to NO_PROXY)");
+    let cause = format!("the proxy {address}, which");
 
     // Only requests with HTTPS use a proxy.
     let node = &mut cluster.nodes[UPDATED];
@@ -67,6 +67,7 @@ async fn an_update_with_a_refusing_proxy_stops_at_the_first_node() {
     let check = || check_online(&cluster.nodes[UPDATED]).env("HTTPS_PROXY", &url);
     let proxied = check().env("NO_PROXY", "other.test").fails().await;
     assert!(proxied.contains(&cause) && !proxied.contains(PROXY_PASSWORD), "{proxied}");
+    assert!(proxied.contains("add `127.0.0.1` to NO_PROXY"), "{proxied}");
     // The server has no TLS, so the direct connection fails, too.
     let direct = check().env("NO_PROXY", "127.0.0.1").fails().await;
     assert!(direct.contains("tarballs: ") && !direct.contains("the proxy"), "{direct}");

@@ -22,7 +22,7 @@ pub struct Archive {
 impl Archive {
     /// Returns `None` if there is no backup at this location.
     pub async fn find(record_store: &RecordStore) -> anyhow::Result<Option<Archive>> {
-        let object = record_store.get(MANIFEST).await.context("look for the backup")?;
+        let object = record_store.get(MANIFEST).await.context("cannot read the backup")?;
         let Some(object) = object else {
             return Ok(None);
         };

@@ -49,7 +49,7 @@ impl BackupStatus {
     fn new(location: String, lookup: Lookup, history: &str) -> BackupStatus {
         let (manifest, problem) = match lookup {
             Ok(Some(manifest)) if manifest.owner.history != history => {
-                (None, Some("the location contains a backup of another history".to_owned()))
+                (None, Some("the location contains a backup of another history (use an empty location; if this cluster was restored from that backup and the old one is gone, run `cratekeeper backup create --take-over-place`)".to_owned()))
             }
             Ok(manifest) => (manifest, None),
             Err(problem) => (None, Some(problem)),

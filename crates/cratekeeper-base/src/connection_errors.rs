@@ -76,13 +76,18 @@ impl ConnectionHints {
             return tls;
         };
 
-        Some(match tls {
+        if causes.contains("proxy authorization required") {
+            return Some(needs_password(&route));
+        }
+
+        let explanation = match tls {
             Some(problem) if causes.contains(PROXY_UNREACHED) || !route.is_tunnel => {
                 format!("{route}, and TLS with that proxy failed: {problem}")
             }
             Some(problem) => format!("{problem}, and {route}"),
             None => format!("{route}, which {}", proxy_problem(causes, &route)),
-        })
+        };
+        Some(route.with_bypass_advice(explanation))
     }
 
     /// Makes the error the source of its explanation. Returns it unchanged if there is nothing to explain.
@@ -102,8 +107,8 @@ impl ConnectionHints {
 
         let route = self.proxies.route(url).filter(|route| !route.is_tunnel)?;
         Some(match status {
-            407 => format!("{route}, which {}", needs_password(&route)),
-            _ => format!("{route}, which may have sent this status"),
+            407 => needs_password(&route),
+            _ => route.with_bypass_advice(format!("{route}, which may have sent this status")),
         })
     }
 
@@ -148,12 +153,21 @@ fn certified_hosts(causes: &str) -> Vec<&str> {
 fn proxy_problem(causes: &str, route: &ProxyRoute) -> String {
     let has = |parts: &[&str]| parts.iter().any(|part| causes.contains(part));
     let setting = route.setting;
+    let is_refused = has(&["tunnel error: unsuccessful"]);
+    let is_late = has(&["timed out", "timeout", "deadline has elapsed", " within "]);
 
-    if has(&["proxy authorization required"]) {
-        needs_password(route)
-    } else if has(&["tunnel error: unsuccessful"]) {
+    if is_refused && route.has_password {
+        // tinyproxy answers a wrong password with 401, and the error omits the status.
+        format!(
+            "refuses the request or cannot reach this host (check the user name and password in {setting}, and that the proxy allows this host)"
+        )
+    } else if is_refused {
         format!("refuses or cannot reach this host (allow it there, or correct {setting})")
-    } else if has(&["timed out", "timeout", "deadline has elapsed", " within "]) {
+    } else if is_late && route.uses_tls {
+        format!(
+            "did not respond in time (check {setting}: most proxies need http://, not https://)"
+        )
+    } else if is_late {
         format!("did not respond in time (check {setting}, and that the proxy reaches this host)")
     } else if has(&[PROXY_UNREACHED, "tcp connect error", "dns error"]) {
         format!("cannot be reached (check {setting})")
@@ -163,7 +177,10 @@ fn proxy_problem(causes: &str, route: &ProxyRoute) -> String {
 }
 
 fn needs_password(route: &ProxyRoute) -> String {
-    format!("demands a valid user name and password (put them into the URL in {})", route.setting)
+    format!(
+        "{route}, which demands a valid user name and password (put them into the URL in {})",
+        route.setting
+    )
 }
 
 #[cfg(test)]
@@ -187,6 +204,18 @@ mod tests {
             let hints = behind(&format!("http://me:{password}@proxy.test:3128"));
             let text = hints.explain("https://chat.test/4711", "dns error").unwrap();
             assert!(!format!("{text} {hints:?}").contains("4711"), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_advice_depends_on_the_url_of_the_proxy() {
+        for (proxy, causes, advice) in [
+            ("http://me:a@proxy.test:3128", "tunnel error: unsuccessful", "password"),
+            ("https://proxy.test:3128", "operation timed out", "most proxies need http://"),
+        ] {
+            let explain = |url: &str| behind(url).explain("https://a.test/", causes).unwrap();
+            assert!(explain(proxy).contains(advice), "{proxy}");
+            assert!(!explain("http://proxy.test:3128").contains(advice), "{causes}");
         }
     }
 

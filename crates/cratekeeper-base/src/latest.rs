@@ -154,11 +154,6 @@ impl<T: Send + Sync + 'static> Latest<T> {
         self.value_if(|_| true)
     }
 
-    /// Discards the value early, if `is_outdated` returns true for it and its age.
-    pub fn expire_if(&self, is_outdated: impl FnOnce(&T, Duration) -> bool) {
-        self.state.lock().entry.take_if(|it| is_outdated(&it.value, it.age()));
-    }
-
     fn includes(&self, entry: &Entry<T>, revision: u64) -> bool {
         revision <= entry.revision && entry.age() < self.freshness.fresh_for
     }

@@ -36,6 +36,9 @@ pub(crate) struct ProxyRoute {
     pub(crate) setting: &'static str,
     /// The proxy only passes on encrypted bytes.
     pub(crate) is_tunnel: bool,
+    pub(crate) has_password: bool,
+    /// The proxy's own URL begins with `https://`.
+    pub(crate) uses_tls: bool,
 }
 
 impl Proxies {
@@ -74,6 +77,8 @@ impl Proxies {
             bypass: bypass.map(|host| host.trim_matches(['[', ']']).to_owned()),
             setting: setting.name,
             is_tunnel,
+            has_password: proxy.basic_auth().is_some(),
+            uses_tls: proxy.uri().scheme_str() == Some("https"),
         })
     }
 }
@@ -91,6 +96,17 @@ impl fmt::Debug for Proxies {
     }
 }
 
+impl ProxyRoute {
+    /// Appends how to bypass the proxy, if `NO_PROXY` applies and the proxy's URL is valid.
+    pub(crate) fn with_bypass_advice(&self, explanation: String) -> String {
+        let (Some(host), Some(_)) = (&self.bypass, &self.address) else {
+            return explanation;
+        };
+        let name = variable(BYPASS).map_or(BYPASS[0], |list| list.name);
+        format!("{explanation}; to bypass the proxy, add `{host}` to {name}")
+    }
+}
+
 impl fmt::Display for ProxyRoute {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(address) = &self.address else {
@@ -99,12 +115,7 @@ impl fmt::Display for ProxyRoute {
             );
         };
 
-        write!(formatter, "requests go through the proxy {address}")?;
-        if let Some(host) = &self.bypass {
-            let name = variable(BYPASS).map_or(BYPASS[0], |list| list.name);
-            write!(formatter, " (to bypass it, add `{host}` to {name})")?;
-        }
-        Ok(())
+        write!(formatter, "requests go through the proxy {address}")
     }
 }
 

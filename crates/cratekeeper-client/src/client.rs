@@ -119,7 +119,7 @@ impl Api {
     }
 
     /// Returns the file with the CA certificates that the caller has named for this registry, now or at the login.
-    pub(crate) fn ca_file(&self) -> Option<&Path> {
+    pub fn ca_file(&self) -> Option<&Path> {
         self.ca_file.as_deref()
     }
 

@@ -147,6 +147,19 @@ async fn webhooks_and_traces_trust_the_ca_of_the_node() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn unreachable_services_suggest_a_proxy_once() {
+    let closed = format!("https://127.0.0.1:{}", free_port());
+    let cluster = Setup::nodes(1)
+        .set("issuer.ci.url", closed.as_str())
+        .set("upstream.own.index", format!("sparse+{closed}/"))
+        .prepare(|_| {});
+
+    let check = check_online(&cluster.nodes[0]).env("HTTPS_PROXY", "").env("ALL_PROXY", "");
+    let report = check.run().await.stderr;
+    assert_eq!(report.matches("may need to set HTTPS_PROXY").count(), 1, "{report}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn errors_name_the_proxy_but_not_its_password() {
     let proxy = ScriptedServer::start(|target| {
         Some(match target {
@@ -170,13 +183,16 @@ async fn errors_name_the_proxy_but_not_its_password() {
     for (key, cause) in [
         ("old_tokens.check_url", "password (put them into the URL in HTTPS_PROXY)"),
         ("issuer.ci", "which did not respond in time (check HTTPS_PROXY"),
-        ("policy.advisories", "add `refused.test` to NO_PROXY), which refuses"),
+        ("policy.advisories", "check the user name and password in HTTPS_PROXY"),
+        ("policy.advisories", "); to bypass the proxy, add `refused.test` to NO_PROXY"),
         ("upstream.plain", "password (put them into the URL in HTTP_PROXY)"),
         ("upstream.own", "which cannot be reached (check the upstream's `proxy`)"),
     ] {
         let line = line_about(&report, key);
         assert!(line.contains("the proxy 127.0.0.1:") && line.contains(cause), "{line}");
+        assert!(line.starts_with("error: "), "{line}");
     }
+    assert!(!line_about(&report, "old_tokens.check_url").contains("NO_PROXY"), "{report}");
     assert!(!report.contains(PASSWORD), "{report}");
 
     // Windows accounts contain a backslash, which a URL cannot.

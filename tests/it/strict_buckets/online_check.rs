@@ -27,9 +27,10 @@ async fn each_mistake_is_reported_with_its_setting() {
     let backup = "backup.to=s3://crates/backup";
     let backup_key = format!("backup.access_key_id={}", site.s3.key_id());
 
-    let mistakes: [(&[&str], [&str; 2]); 6] = [
+    let mistakes: [(&[&str], [&str; 2]); 7] = [
         (&["tarballs.secret_access_key=wrong"], ["signature", "tarballs.secret_access_key"]),
         (&["tarballs.bucket=other"], ["does not exist", "tarballs.bucket"]),
+        (&["tarballs.bucket=other"], ["error: tarballs: ", "the bucket `other`"]),
         (&[&other_region], ["another region", "tarballs.region"]),
         (
             &["tarballs.access_key_id=", "tarballs.secret_access_key="],

@@ -15,6 +15,7 @@ const ENTRIES_MAX: u64 = 64;
 pub(super) fn rules() -> Rules {
     Rules {
         own_index_urls: vec!["sparse+https://crates.example.com/index/".to_owned()],
+        upstream_index_urls: Vec::new(),
         allowed_registries: None,
         unpacked_bytes_max: 1 << 20,
         entries_max: ENTRIES_MAX,

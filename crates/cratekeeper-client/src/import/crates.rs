@@ -95,6 +95,7 @@ pub(super) async fn run(arguments: &ImportArguments, global: &Global) -> anyhow:
 fn trial_rules(config: &IndexConfig) -> Rules {
     Rules {
         own_index_urls: vec![own_index_url(config)],
+        upstream_index_urls: Vec::new(),
         allowed_registries: None,
         unpacked_bytes_max: 4 * TARBALL_BYTES_MAX,
         entries_max: 1_000_000,

@@ -117,7 +117,11 @@ impl<'a> Plan<'a> {
         if !is_served {
             needs.note("The registry does not serve its packages.");
         } else if !self.registry.serves_public(client.format()) {
-            needs.note("Its public packages bypass the registry, which has no mirror for them.");
+            needs.note(if client.format() == Format::Crate {
+                "Crates from crates.io bypass the registry, which has no mirror named `crates-io`."
+            } else {
+                "Its public packages bypass the registry, which has no mirror for them."
+            });
         }
         if !conflicts.is_empty() && !self.registry.serves_public(client.format()) {
             needs.note("Warning: without the lines with `-`, it may ask a public registry for private packages.");

@@ -27,6 +27,8 @@ pub use registry::{CRATES_IO, is_crates_io, is_same as is_same_index, mirror_at}
 pub struct Rules {
     /// Index URLs of this registry, the canonical one first, as they appear in `registry-index`: `sparse+https://…/index/`.
     pub own_index_urls: Vec<String>,
+    /// Index URLs of the configured upstreams, which are known to be other registries.
+    pub upstream_index_urls: Vec<String>,
     /// Index URLs of other registries that dependencies may use, in addition to crates.io. `None` allows any.
     pub allowed_registries: Option<Vec<String>>,
     pub unpacked_bytes_max: u64,
@@ -261,6 +263,7 @@ mod tests {
     pub(super) fn rules() -> Rules {
         Rules {
             own_index_urls: vec![OWN.to_owned()],
+            upstream_index_urls: vec!["sparse+https://vendor.example.com/".to_owned()],
             allowed_registries: Some(vec!["sparse+https://partner.example.com/".to_owned()]),
             unpacked_bytes_max: 10_000_000,
             entries_max: 100,
@@ -585,6 +588,10 @@ mod tests {
         assert_snapshot!(from(elsewhere, Some(elsewhere), Some(Vec::new())).unwrap_err(), @"the dependency `bar` comes from the registry `sparse+http://localhost:8080/index/`: only this registry, crates.io and registries on the allowlist are accepted; publish it here, or ask an administrator");
         let listed = recorded(from(elsewhere, Some(elsewhere), Some(vec![elsewhere.to_owned()])));
         assert_eq!(listed, (Some(elsewhere.to_owned()), String::new()));
+
+        let upstream = "sparse+https://vendor.example.com/";
+        assert_eq!(recorded(from(upstream, Some(upstream), None)).1, "");
+        from(upstream, Some(upstream), Some(Vec::new())).unwrap_err();
     }
 
     #[test]

@@ -139,7 +139,13 @@ pub(super) async fn run(command: BackupCommand, global: &Global) -> anyhow::Resu
 
 async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Result<()> {
     let stores = read_stores(arguments.config, global)?;
-    let record_store = open_place(&arguments.to, arguments.s3, stores.as_ref(), global).await?;
+    let mut access = access_to(&arguments.to, stores.as_ref());
+    if arguments.data_dir.is_none() && arguments.to.starts_with("s3://") {
+        // A company's CA usually signs the certificates of both the registry and the bucket.
+        access.ca_certificates = access.ca_certificates.with_file(global.api()?.ca_file())?;
+    }
+    let record_store = place_settings(&arguments.to, arguments.s3, access, global)?.open().await?;
+
     let archive = Archive::find(&record_store).await?;
     let known = archive.as_ref().map_or(0, |archive| archive.manifest.last_sequence);
     let source = match &arguments.data_dir {
@@ -314,8 +320,11 @@ async fn open_place(
     stores: Option<&Stores>,
     global: &Global,
 ) -> anyhow::Result<RecordStore> {
-    let access = stores.map_or_else(S3Options::default, |stores| stores.access_to(text));
-    place_settings(text, s3, access, global)?.open().await
+    place_settings(text, s3, access_to(text, stores), global)?.open().await
+}
+
+fn access_to(text: &str, stores: Option<&Stores>) -> S3Options {
+    stores.map_or_else(S3Options::default, |stores| stores.access_to(text))
 }
 
 /// A progress bar, shown only on a terminal. It disappears when it is dropped.

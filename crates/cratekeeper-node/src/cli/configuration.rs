@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context, anyhow, bail};
 use clap::{Args, Subcommand};
 use cratekeeper_backup::{Archive, PlaceSettings};
-use cratekeeper_base::{proxy_warning, with_causes};
+use cratekeeper_base::{Proxies, proxy_warning, with_causes};
 use cratekeeper_cluster::certificates::CertificateFacts;
 use cratekeeper_cluster::check_peer_certificate;
 use cratekeeper_domain::Format;
@@ -127,6 +127,7 @@ async fn check(arguments: CheckArguments, output: Output) -> anyhow::Result<()> 
         advisories(&settings, &mut report).await;
         osv(&settings, &mut report).await;
         identities(&settings, &mut report).await;
+        report.warnings.extend(missing_proxy_warning(&report.problems));
     }
     report.valid = report.problems.is_empty();
     if output == Output::Json {
@@ -138,12 +139,37 @@ async fn check(arguments: CheckArguments, output: Output) -> anyhow::Result<()> 
         }
     }
     if !report.valid {
-        bail!("{}", report.problems.join("\n"));
+        bail!("{}", report.problems.join("\nerror: "));
     }
     if output == Output::Text {
         print::line("the configuration is valid");
     }
     Ok(())
+}
+
+/// Suggests a proxy if none is set, and a service that is usually on the internet cannot be reached.
+fn missing_proxy_warning(problems: &[String]) -> Option<String> {
+    let keys = ["upstream.", "policy.", "issuer.", "sign_in"];
+    let causes = [
+        "dns error",
+        "lookup address",
+        "connect error",
+        "Connection refused",
+        "unreachable",
+        "No route",
+        "timed out",
+        "deadline has elapsed",
+        " within ",
+    ];
+    let is_unreached = problems.iter().any(|problem| {
+        keys.iter().any(|key| problem.starts_with(key))
+            && causes.iter().any(|cause| problem.contains(cause))
+            && !problem.contains("requests go through")
+    });
+
+    let has_proxy = Proxies::from_env().intercepts("https://index.crates.io/");
+    let warning = "no proxy is used. In a company network, you may need to set HTTPS_PROXY";
+    (is_unreached && !has_proxy).then(|| warning.to_owned())
 }
 
 fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
@@ -238,15 +264,16 @@ fn certificates(settings: &Settings, report: &mut Report) -> anyhow::Result<()> 
 
 /// Runs the self-test without claiming the bucket. Skips a directory, because opening it would create it.
 async fn bucket(settings: &Settings, report: &mut Report) -> anyhow::Result<()> {
-    if !matches!(settings.tarballs, TarballSettings::S3(_)) {
+    let TarballSettings::S3(options) = &settings.tarballs else {
         return Ok(());
-    }
+    };
+    let failure = || format!("cannot use the bucket `{}`", options.bucket);
 
-    let store = open_store(&settings.tarballs).await?;
-    if store.claimed_by().await?.is_none() {
+    let store = open_store(&settings.tarballs).await.with_context(failure)?;
+    if store.claimed_by().await.with_context(failure)?.is_none() {
         report.warnings.push("no cluster uses this bucket yet. If yours already runs, check tarballs.bucket and tarballs.prefix".to_owned());
     }
-    store.check_operations().await.map_err(anyhow::Error::msg)?;
+    store.check_operations().await.map_err(anyhow::Error::msg).with_context(failure)?;
     report.details.push("tarballs: the bucket passes the self-test".to_owned());
     Ok(())
 }

@@ -96,6 +96,8 @@ pub(super) fn settle(
                 dependency.name,
                 shown(&url),
             ));
+        } else if is_listed(&rules.upstream_index_urls) {
+            continue;
         }
         unknown.insert(url);
     }

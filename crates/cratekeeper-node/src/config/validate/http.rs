@@ -67,7 +67,7 @@ pub(super) fn settings(config: &ConfigFile, data_dir: &Path) -> anyhow::Result<H
         registry_name,
         read_access,
         record_people: config.registry.record_people,
-        rules: registry::rules(&config.registry, &public_url, &other_urls)?,
+        rules: registry::rules(config, &public_url, &other_urls)?,
         docs_url,
         images: images::settings(config, &public_url)?,
         packages,

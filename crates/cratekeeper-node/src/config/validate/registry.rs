@@ -8,7 +8,7 @@ use cratekeeper_services::app::ReadAccess;
 use url::Url;
 
 use super::values::{incorrect, invalid, seconds};
-use crate::config::file::Registry;
+use crate::config::file::{ConfigFile, Registry};
 
 /// A node hears from a majority once a second, and after an election. A shorter time would be too strict.
 const TOKEN_TRUST_MIN: Duration = Duration::from_secs(3);
@@ -39,10 +39,11 @@ pub(super) fn read_access(registry: &Registry) -> anyhow::Result<ReadAccess> {
 }
 
 pub(super) fn rules(
-    registry: &Registry,
+    config: &ConfigFile,
     public_url: &str,
     other_urls: &[Url],
 ) -> anyhow::Result<Rules> {
+    let registry = &config.registry;
     let aliases = &registry.own_index_aliases;
     index_urls("registry.own_index_aliases", aliases)?;
     let allowed = registry.allowed_registries.as_deref().unwrap_or_default();
@@ -58,6 +59,7 @@ pub(super) fn rules(
     });
     Ok(Rules {
         own_index_urls,
+        upstream_index_urls: config.upstream.values().filter_map(|it| it.index.clone()).collect(),
         allowed_registries: registry.allowed_registries.clone(),
         unpacked_bytes_max: registry.unpacked_bytes_max,
         entries_max: registry.entries_max,
