@@ -55,6 +55,7 @@ struct Refusal<'a> {
     /// Empty for HEAD, and if the server is not S3.
     code: &'a str,
     message: &'a str,
+    request_id: Option<&'a str>,
     has_body: bool,
     is_write: bool,
 }
@@ -106,6 +107,7 @@ impl Remedies {
                 status: answer.raw().status().as_u16(),
                 code: error.code().unwrap_or_default(),
                 message: error.message().unwrap_or_default(),
+                request_id: answer.raw().headers().get("x-amz-request-id"),
                 has_body: answer.raw().body().bytes().is_some_and(|body| !body.is_empty()),
                 is_write,
             }),
@@ -138,7 +140,11 @@ impl Remedies {
     }
 
     fn describe_refusal(&self, refusal: &Refusal<'_>) -> String {
-        let status = format!("status {}", refusal.status);
+        let status = match refusal.request_id.filter(|_| refusal.status >= 500) {
+            // The store's operator needs the ID to find the failure.
+            Some(id) => format!("status {} (request ID {id})", refusal.status),
+            None => format!("status {}", refusal.status),
+        };
         let parts = [status.as_str(), refusal.code, refusal.message.trim_end_matches('.')];
         let answer = Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join(": ");
         let quoted = String::from_iter(answer.chars().take(QUOTED_CHARACTERS_MAX));
@@ -149,7 +155,7 @@ impl Remedies {
     }
 
     fn remedy(&self, refusal: &Refusal<'_>) -> Option<String> {
-        let Refusal { status, code, message, has_body, is_write } = *refusal;
+        let Refusal { status, code, message, has_body, is_write, .. } = *refusal;
         let text = format!("{code} {message}").to_ascii_lowercase();
         let has = |parts: &[&str]| parts.iter().any(|part| text.contains(part));
         let is_invalid = matches!(code, "InvalidArgument" | "InvalidRequest" | "NotImplemented");
@@ -245,8 +251,25 @@ mod tests {
     use super::*;
 
     fn remedy(status: u16, code: &str, message: &str) -> Option<String> {
-        let refusal = Refusal { status, code, message, has_body: true, is_write: false };
+        let refusal =
+            Refusal { status, code, message, request_id: None, has_body: true, is_write: false };
         Remedies::new(&S3Options::default(), TimeoutHint::default()).remedy(&refusal)
+    }
+
+    #[test]
+    fn only_server_errors_contain_the_request_id() {
+        let remedies = Remedies::new(&S3Options::default(), TimeoutHint::default());
+        for status in [403, 503] {
+            let refusal = Refusal {
+                status,
+                code: "",
+                message: "",
+                request_id: Some("A1B2"),
+                has_body: true,
+                is_write: false,
+            };
+            assert_eq!(remedies.describe_refusal(&refusal).contains("A1B2"), status == 503);
+        }
     }
 
     #[test]
