@@ -137,8 +137,12 @@ pub(crate) async fn lose_large_packets(mut cluster: Cluster) {
 
 async fn wait_until_replaced(cluster: &Cluster) {
     let (first, began) = (&cluster.nodes[0], Instant::now());
+    // The old leader may never hear of its successor, because a TLS handshake needs large packets.
+    let leads = async |node: usize| {
+        cluster.nodes[node].metric("cratekeeper_raft_is_leader").await == Some(1.0)
+    };
     wait_until_within("the leader gives way", GIVES_WAY_WITHIN, async || {
-        !first.ready().await && first.metric("cratekeeper_raft_is_leader").await == Some(0.0)
+        !first.ready().await && (leads(1).await || leads(2).await)
     })
     .await;
     cluster.admin_at(1).publish(&Package::new("after", "1.0.0")).await.expect_ok("a publish");
