@@ -167,7 +167,9 @@ impl Health {
             }
             reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
             faults.insert(probe, (fault, reason));
-        } else if let Some(fault) = before {
+        } else if let Some(fault) = before
+            && faults.values().all(|(other, _)| *other != fault)
+        {
             tracing::info!(kind = fault.label(), "a fault of this node has ended");
         }
     }
