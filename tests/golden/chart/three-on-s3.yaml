@@ -110,6 +110,8 @@ metadata:
 data:
   cratekeeper.toml: |
     [backup]
+    bucket_packages = true
+    events_in_bucket = true
     every = "1h"
     to = "s3://crates-backup/cratekeeper"
     [cluster]
@@ -454,6 +456,8 @@ spec:
       annotations:
         cratekeeper/config: |
           [backup]
+          bucket_packages = true
+          events_in_bucket = true
           every = "1h"
           to = "s3://crates-backup/cratekeeper"
           [cluster]
