@@ -12,6 +12,8 @@ use serde_json::json;
 
 /// The limit for a disk, and time to act.
 const NOTICED_WITHIN: Duration = Duration::from_secs(45);
+/// Less than twice that limit, when the others can elect a leader without a transfer.
+const TRANSFERRED_WITHIN: Duration = Duration::from_secs(35);
 const HUNG_SYNCS: &str = "log-before-sync=pause";
 const RESERVE_KIB: u32 = 48 * 1024;
 const SNAPSHOT: &str = "/api/v1/cluster/snapshot";
@@ -44,7 +46,7 @@ pub(crate) async fn hang_the_leader(mut cluster: Cluster) {
     let impatient = other.clone().with_timeout(Duration::from_secs(1));
     let stuck = impatient.try_publish(Package::new("during", "1.0.0").frame()).await;
     assert!(stuck.is_err(), "the checkpoint blocks the leader");
-    wait_until_within("another node leads", NOTICED_WITHIN, async || {
+    wait_until_within("another node leads", TRANSFERRED_WITHIN, async || {
         other.download("before", "1.0.0").await.expect_ok("a read at a healthy node");
         assert!(leader.probe("/livez").await && cluster.nodes[2].ready().await);
         let leads = cluster.nodes[1..].iter().map(|node| node.metric("cratekeeper_raft_is_leader"));
