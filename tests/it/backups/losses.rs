@@ -139,7 +139,7 @@ async fn a_backup_refills_a_lost_garage_bucket_while_the_nodes_run() {
     cluster.nodes[2].start();
     cluster.nodes[2].wait_alive().await;
 
-    node_cli(&cluster, "restore --packages-only --from").arg(&backup).ok().await;
+    node_cli(&cluster, "restore --packages-only").arg("--from").arg(&backup).ok().await;
     cluster.wait_voters(3).await;
     wait_until("the cluster is healthy", async || {
         cluster.admin().cluster().await["health"] == "healthy"
