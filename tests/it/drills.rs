@@ -73,9 +73,7 @@ async fn a_drill_never_overwrites_the_backup_of_the_live_cluster() {
     wait_until("a failed backup", async || drill.nodes[0].metric(FAILURES).await >= Some(1.0))
         .await;
     let said = drill.nodes[0].said();
-    for part in
-        ["is in use by the living cluster `tests`", "remove [backup] from its configuration"]
-    {
+    for part in ["is reserved by the cluster `tests`", "remove [backup] from its configuration"] {
         assert!(said.contains(part), "{said}");
     }
     let by_hand = back_up(&drill, &place, &[]).await;

@@ -110,9 +110,11 @@ pub async fn create(
     reservation.renew(record_store, options.every).await?;
 
     let mut backup = Backup::new(source, record_store, &options, progress, archive);
+    // A takeover replaces a scheduled run, so it must not leave the packages incomplete.
+    let continues_packages = options.take_over && backup.manifest.packages_until.is_some();
     let with_packages = match &position.packages {
         _ if !options.packages => Some(false),
-        Some(at) if at.in_backups || options.bucket_packages => Some(true),
+        Some(at) if at.in_backups || options.bucket_packages || continues_packages => Some(true),
         _ => None,
     };
     // Unless packages are turned off, a run that copies none keeps those in the backup.
@@ -217,17 +219,18 @@ fn must_hold_reservation(
     // Otherwise a cluster restored from this backup could continue it, and the original cluster could no longer use it.
     ensure!(
         owner.history == head.history,
-        "{place} is in use by the living cluster `{}` (history {}, last backup {}). If this cluster was restored for a drill, remove [backup] from its configuration. If the other cluster is permanently gone, this one takes over the location after {}, or immediately with `cratekeeper backup create --to {place} --take-over-place`",
+        "{place} is reserved by the cluster `{}` (history {}, last backup {}). If this cluster was restored for a drill, remove [backup] from its configuration. If the other cluster is permanently gone, this one takes over the location after {}, or immediately with `cratekeeper backup create --to {} --take-over-place`",
         owner.cluster,
         owner.history,
         seconds(archive.manifest.updated_at),
-        seconds(until)
+        seconds(until),
+        archive.record_store.location()
     );
 
     // A stopped node could add events that its living cluster has replaced since. The cluster could then no longer continue its own backup.
     ensure!(
         !matches!(source, Source::Stopped(node, _) if node.may_end_differently()),
-        "{place} is reserved for the backups of the living cluster `{}` until {}, and the last events of this stopped node may differ from that cluster's. Back up to an empty location. If the cluster is permanently gone, add --take-over-place",
+        "{place} is reserved for the backups of the cluster `{}` until {}, and the last events of this stopped node may differ from that cluster's. Back up to an empty location. If the cluster is permanently gone, add --take-over-place",
         owner.cluster,
         seconds(until)
     );

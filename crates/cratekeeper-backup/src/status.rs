@@ -49,7 +49,7 @@ impl BackupStatus {
     fn new(location: String, lookup: Lookup, history: &str) -> BackupStatus {
         let (manifest, problem) = match lookup {
             Ok(Some(manifest)) if manifest.owner.history != history => {
-                (None, Some("the location contains a backup of another history (use an empty location; if this cluster was restored from that backup and the old one is gone, run `cratekeeper backup create --take-over-place`)".to_owned()))
+                (None, Some("the location contains a backup of another history (use an empty location; if this cluster was restored from that backup and the old one is gone, run `cratekeeper backup create --to PLACE --take-over-place`)".to_owned()))
             }
             Ok(manifest) => (manifest, None),
             Err(problem) => (None, Some(problem)),
@@ -100,7 +100,10 @@ impl BackupStatusCache {
         store: &'a Store,
     ) -> BoxFuture<'a, (Option<BackupStatus>, DataAtRisk)> {
         Box::pin(async move {
-            let reads = join(self.read_backup(), self.read_saved_events(store, &cluster.history));
+            let reads = join(
+                self.read_backup(&cluster.history),
+                self.read_saved_events(store, &cluster.history),
+            );
             // With the shorter deadline of a page, a distant location would look broken.
             let (backup, saved_events) = with_patience(READ_TIMEOUT, reads).await;
 
@@ -115,16 +118,16 @@ impl BackupStatusCache {
         })
     }
 
-    async fn read_backup(&self) -> Option<(String, Lookup)> {
+    async fn read_backup(&self, history: &str) -> Option<(String, Lookup)> {
         let (settings, cache) = self.backup.as_ref()?;
         let place = settings.to.clone();
         let read = Box::pin(async move { read_manifest(place.open().await?).await });
-        Some((settings.to.describe(), cache.get(read).await))
+        Some((settings.to.describe(), cache.get(history, read).await))
     }
 
     async fn read_saved_events(&self, store: &Store, history: &str) -> Option<Lookup> {
         let cache = self.saved_events.as_ref()?;
-        Some(cache.get(Box::pin(read_manifest(store.saved_events(history)))).await)
+        Some(cache.get(history, Box::pin(read_manifest(store.saved_events(history)))).await)
     }
 }
 
@@ -140,10 +143,14 @@ impl ManifestCache {
         ManifestCache { known: Latest::new(freshness), began: Instant::now() }
     }
 
-    async fn get(&self, read: BoxFuture<'static, anyhow::Result<Option<Manifest>>>) -> Lookup {
-        // Without a finished backup, a growing revision makes the value expire early.
+    async fn get(
+        &self,
+        history: &str,
+        read: BoxFuture<'static, anyhow::Result<Option<Manifest>>>,
+    ) -> Lookup {
+        // Without a finished backup of this history, a growing revision makes the value expire early.
         let revision = match self.known.last().as_deref() {
-            Some(Ok(Some(manifest))) if manifest.succeeded_at().is_some() => 0,
+            Some(Ok(Some(it))) if it.owner.history == history && it.succeeded_at().is_some() => 0,
             _ => self.began.elapsed().as_secs() / NOTHING_KEPT_FOR.as_secs(),
         };
         let refresh = Box::pin(async move {
@@ -212,7 +219,7 @@ mod tests {
         let status = async |history: &str| {
             sleep(NOTHING_KEPT_FOR).await;
             let read = read_manifest(RecordStore::directory(directory.path().to_owned()));
-            BackupStatus::new(String::new(), cache.get(Box::pin(read)).await, history)
+            BackupStatus::new(String::new(), cache.get(history, Box::pin(read)).await, history)
         };
         let before = status("").await;
         assert_eq!((before.finished_at_ms, before.problem), (None, None));
@@ -229,6 +236,11 @@ mod tests {
         let other = status("h2").await;
         assert_eq!(other.finished_at_ms, None);
         assert!(other.problem.is_some_and(|why| why.contains("another")));
+
+        let mut taken_over = manifest;
+        "h2".clone_into(&mut taken_over.owner.history);
+        std::fs::write(&file, taken_over.encode()).expect("can be written");
+        assert_eq!(status("h2").await.problem, None);
     }
 
     #[tokio::test(start_paused = true)]
@@ -236,7 +248,7 @@ mod tests {
         let cache = ManifestCache::new(SAVED_EVENTS_KEPT_FOR, SAVED_EVENTS_WAIT);
         let began = Instant::now();
         for _ in 0..60 {
-            assert!(cache.get(Box::pin(pending())).await.is_err());
+            assert!(cache.get("", Box::pin(pending())).await.is_err());
             sleep(Duration::from_secs(1)).await;
         }
         assert!(began.elapsed() < Duration::from_secs(60) + 2 * SAVED_EVENTS_WAIT);

@@ -65,6 +65,15 @@ async fn each_package_is_copied_from_a_bucket_once_and_on_request() {
         assert_eq!(bucket_reads(&cluster).await - before, 4);
     }
 
+    // A takeover and the configuration need no flag.
+    let config = cluster.scratch.path().join("backup.toml");
+    let settings = std::fs::read_to_string(cluster.nodes[0].config()).unwrap();
+    std::fs::write(&config, format!("{settings}\n[backup]\nbucket_packages = true\n")).unwrap();
+    for options in [&["--take-over-place"][..], &["--config", path_text(&config)][..]] {
+        let command = [&events[..], options].concat();
+        assert_eq!(json(&cluster, &command).await["packages"]["copied"], 0);
+    }
+
     let image = small_image(1);
     admin.image("acme/api").push("1.0", &image).await;
     cluster.nodes[0].stop().await;

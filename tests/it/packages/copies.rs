@@ -211,7 +211,7 @@ async fn a_backup_without_packages_is_no_surprise(cluster: &mut Cluster, place: 
     wait_until_within("the cluster reports it", BEFORE_FALLBACK, async || {
         let status = cluster.admin().cluster().await;
         let findings = status["findings"].to_string();
-        status["health"] == "degraded" && findings.contains("files of published packages")
+        status["health"] == "degraded" && findings.contains(" of published packages")
     })
     .await;
 }

@@ -7,6 +7,7 @@ use anyhow::{Context, ensure};
 use cratekeeper_cluster::{Cluster, HistoryHead, RELEASE};
 use cratekeeper_store::{RecordStore, Stamp, Store};
 use cratekeeper_wire::backup::{BrokenBackup, MANIFEST, Manifest};
+use cratekeeper_wire::decode_record;
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
@@ -14,7 +15,7 @@ use super::merging::{FINAL_BYTES, kept_segments};
 use super::{CURRENT, saved_history};
 use crate::archive::read_segment;
 use crate::segments::SegmentWriter;
-use crate::source::Source;
+use crate::source::{BATCH_BYTES, Source};
 
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum number of segments that one call verifies, so that it does not delay the next save.
@@ -56,6 +57,18 @@ impl EventSaver {
         };
         saver.must_have_saved_events().await?;
         Ok(saver)
+    }
+
+    /// Returns the time of the oldest event up to `head` that is not saved.
+    pub fn oldest_unsaved_ms(&self, head: &HistoryHead) -> anyhow::Result<Option<u64>> {
+        let saved = self.manifest.last_sequence;
+        if head.sequence <= saved {
+            return Ok(None);
+        }
+
+        let records = self.cluster.records(saved, saved + 1, BATCH_BYTES)?;
+        let oldest = records.first().map(|record| decode_record(record)).transpose()?;
+        Ok(oldest.map(|event| event.time_ms))
     }
 
     /// Saves the events up to `head`. Writes nothing if they are there.

@@ -177,7 +177,7 @@ async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Resu
         },
         take_over: arguments.take_over_place,
         packages: !arguments.without_packages,
-        bucket_packages: arguments.bucket_packages,
+        bucket_packages: arguments.bucket_packages || stores.is_some_and(|it| it.bucket_packages),
         copied,
         space: CopySpace { spool: std::env::temp_dir(), reserve_bytes: RESERVE_BYTES },
     };
@@ -513,7 +513,8 @@ fn tarballs_text(checked: Option<u64>, missing: &[&MissingTarball], place: &str)
     };
     print::line(format!("package files in the {place}: {checked}, {} missing", missing.len()));
     for missing in missing.iter().take(MISSING_LISTED_MAX) {
-        print::line(format!("missing: {missing}"));
+        let line = format!("missing: {missing}");
+        print::line(line.replace("is not in the store", &format!("is not in the {place}")));
     }
     let more = missing.len().saturating_sub(MISSING_LISTED_MAX);
     if more > 0 {

@@ -21,7 +21,7 @@ use tokio::time::sleep;
 use super::backup::Progress;
 use super::{Global, Output, print};
 use crate::config::{Settings, StartSettings, TarballSettings};
-use crate::serve::{claim_for_refill, open_store};
+use crate::serve::{claim_for_refill, open_store, store_name};
 
 /// How long nodes that have waited for the claim may take to elect a leader, and to return to their load balancer.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -56,7 +56,7 @@ pub(super) async fn run(
         }
     };
 
-    let report = Report { store: refill.store.describe(), shared, checked_until, packages };
+    let report = Report { store: store_name(&refill.store), shared, checked_until, packages };
     match global.output {
         Output::Json => print::json(&report.json(began.elapsed())),
         Output::Text => report.print(),
@@ -169,8 +169,7 @@ impl Refill<'_> {
 
         let mut progress = Progress::show("refilling", 0, until)?;
         let copied = Arc::new(CopyProgress::default());
-        // Without a terminal, `restore_packages` logs the progress.
-        progress.add_files(copied.clone(), false);
+        progress.add_files(copied.clone(), true);
 
         let space = CopySpace {
             spool: std::env::temp_dir(),
@@ -248,7 +247,9 @@ impl Report {
         if packages.missing.len() < packages.missing_count {
             print::line(format!("and {} more", packages.missing_count - packages.missing.len()));
         } else if self.is_complete() == Some(true) {
-            print::line("no published file is missing. The nodes recover automatically");
+            print::line(
+                "no published file is missing. The nodes recover automatically, and `cratekeeper cluster status` follows within about a minute",
+            );
         }
     }
 
@@ -266,7 +267,7 @@ impl Report {
 
         ensure!(
             self.packages.missing_count == 0,
-            "{} still missing. Restore a newer backup, publish or push the same files again, or remove these versions. Machines that have built with a crate keep its file in ~/.cargo/registry/cache",
+            "{} still missing. Restore a newer backup, publish or push the same files again, or remove these versions. For crates, run `cratekeeper import --repair FOLDER` with their .crate files, such as those in ~/.cargo/registry/cache or target/package",
             plural(self.packages.missing_count, "package file is", "package files are")
         );
         ensure!(

@@ -731,7 +731,7 @@ const OPERATION: &[Metric] = &[
     gauge(
         "cratekeeper_saved_events_lag_seconds",
         &[],
-        "How long this leader has been unable to save its events in the bucket. 0 on other nodes.",
+        "How long saves in the bucket have failed on this leader, or the age of the oldest unsaved event if that is known and greater. 0 on other nodes.",
     )
     .only(SAVED_EVENTS),
     counter(

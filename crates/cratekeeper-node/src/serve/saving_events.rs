@@ -11,7 +11,7 @@ use cratekeeper_services::app::App;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout};
 
-use super::store::current_owner;
+use super::store::{current_owner, store_name};
 
 /// Pause after a save or a failure. A change after the pause is saved within a second.
 const SAVE_INTERVAL: Duration = Duration::from_secs(10);
@@ -28,6 +28,8 @@ pub(super) struct EventSaving {
     /// The end of a failed save. Repeating exactly that save writes the same segments, so retries need no further space.
     unfinished: Option<HistoryHead>,
     failing_since: Option<Instant>,
+    /// Time of the oldest event that a failed save has left. The next leader finds the same time, if it can read the bucket.
+    oldest_unsaved_ms: Option<u64>,
     verified_until: u64,
     verifying_since: Instant,
 }
@@ -40,6 +42,7 @@ impl EventSaving {
             saved: None,
             unfinished: None,
             failing_since: None,
+            oldest_unsaved_ms: None,
             verified_until: 0,
             verifying_since: Instant::now(),
         }
@@ -49,12 +52,13 @@ impl EventSaving {
         let head = self.app.cluster.history()?;
         self.must_own_store(&head).await?;
         let mut saver = EventSaver::open(&self.app.cluster, &self.app.store, &head.history).await?;
+        self.oldest_unsaved_ms = saver.oldest_unsaved_ms(&head)?;
 
         if let Some(unfinished) = &self.unfinished {
             saver.save(unfinished).await?;
         }
         saver.save(self.unfinished.insert(head)).await?;
-        self.unfinished = None;
+        (self.unfinished, self.oldest_unsaved_ms) = (None, None);
         Ok(saver)
     }
 
@@ -67,6 +71,13 @@ impl EventSaving {
         }
         self.verified_until = saver.verify(self.verified_until).await?;
         Ok(())
+    }
+
+    fn lag(&self) -> Duration {
+        let now_ms = self.app.cluster.time_ms();
+        let age_ms = self.oldest_unsaved_ms.map_or(0, |time_ms| now_ms.saturating_sub(time_ms));
+        let age = Duration::from_millis(age_ms);
+        self.failing_since.map_or(Duration::ZERO, |since| since.elapsed().max(age))
     }
 
     /// Counts the wait as lag, but not as a failure, because it is part of an upgrade.
@@ -84,7 +95,7 @@ impl EventSaving {
         let store = &self.app.store;
         let owner = current_owner(store)
             .await?
-            .with_context(|| format!("{} has no file CLUSTER", store.describe()))?;
+            .with_context(|| format!("{} has no file CLUSTER", store_name(store)))?;
         let is_same_history = match (&owner.history, &owner.founder) {
             (Some(history), _) => *history == head.history,
             // A new registry with the same cluster ID may have claimed an emptied bucket.
@@ -97,7 +108,7 @@ impl EventSaving {
         ensure!(
             owner.cluster == head.cluster && is_same_history,
             "{} belongs to another registry. If that one is permanently gone, write `{} {}` to the file CLUSTER there",
-            store.describe(),
+            store_name(store),
             head.cluster,
             head.history
         );
@@ -109,7 +120,7 @@ impl LeaderTask for EventSaving {
     /// Needs no quorum: applied events are committed, and matter most when the other nodes are lost.
     fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
         let saves = cluster.is_leader();
-        let lag = self.failing_since.filter(|_| saves).map_or(0.0, |it| it.elapsed().as_secs_f64());
+        let lag = if saves { self.lag().as_secs_f64() } else { 0.0 };
         metrics::gauge!("cratekeeper_saved_events_lag_seconds").set(lag);
         saves.then(|| cluster.time_ms())
     }

@@ -19,6 +19,12 @@ use super::refill_claim::provisional_problem;
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 
 const FOUNDED_BY: &str = "founded-by:";
+const RESTART_WARNING: &str = "Do not restart nodes; they cannot rejoin until the refill";
+
+/// Names the store in messages. The URL of a bucket already shows its kind.
+pub(crate) fn store_name(store: &Store) -> String {
+    store.describe().trim_start_matches("s3 ").to_owned()
+}
 
 /// Formats the claim as it is stored: the cluster, and after a space the ID of a restored history, or the volume that founded the
 /// cluster. The store is claimed before the first history has an ID. Release 0.1.0 wrote only the cluster.
@@ -86,7 +92,7 @@ impl StoreOwnership for TarballStore {
                 let advice = saved_events_advice(store, None).await;
                 return Err(StoreProblem::Refused(format!(
                     "{} belongs to the cluster `{cluster}`, which was bootstrapped earlier with another data directory. If that directory still exists, put it back. If other nodes of the cluster are alive, let this one join them. If all are lost, restore a backup (`cratekeeper restore`, or cluster.restore_from){advice}. To found a new registry instead, give it an empty store",
-                    store.describe()
+                    store_name(store)
                 )));
             }
             Err(belongs_to_another(store, &holder, cluster))
@@ -97,7 +103,7 @@ impl StoreOwnership for TarballStore {
     fn check(&self, owner: StoreOwner) -> CheckFuture<'_> {
         let TarballStore(store) = self;
         Box::pin(async move {
-            let (place, cluster) = (store.describe(), &owner.cluster);
+            let (place, cluster) = (store_name(store), &owner.cluster);
             let Some(holder) = store.claimed_by().await.map_err(unavailable)? else {
                 return Err(unclaimed(store, cluster));
             };
@@ -131,7 +137,7 @@ impl StoreOwnership for TarballStore {
 
 pub(super) async fn read_claim(store: &Store) -> Result<Option<String>, StoreProblem> {
     let Ok(claim) = tokio::time::timeout(CONFIRM_TIMEOUT, store.claimed_by()).await else {
-        let why = format!("{} did not respond in time", store.describe());
+        let why = format!("{} did not respond in time", store_name(store));
         return Err(StoreProblem::Unavailable(why));
     };
     claim.map_err(unavailable)
@@ -150,7 +156,7 @@ fn confirm_claim(
         _ if holder.cluster == owner.cluster => Ok(()),
         _ => Err(StoreProblem::Refused(format!(
             "{} belongs to the cluster `{}`, but this node is a member of `{}`: configure the store that `{}` uses",
-            store.describe(),
+            store_name(store),
             holder.cluster,
             owner.cluster,
             owner.cluster
@@ -177,10 +183,10 @@ pub(super) fn claim_problem(
     let owner = owner_of(here);
     let problem = confirm_claim(store, claim, &owner).err()?;
     Some(match claim {
-        None => problem.to_string(),
+        None => format!("{problem}. {RESTART_WARNING}"),
         Some(holder) => format!(
             "another cluster has taken over {}, which this registry still uses: the file CLUSTER there contains `{holder}`. This registry continues, but its nodes cannot restart. If it is the one to keep, stop the other cluster, and write `{}` to that file",
-            store.describe(),
+            store_name(store),
             written(&owner)
         ),
     })
@@ -190,7 +196,7 @@ fn belongs_to_another(store: &Store, holder: &str, cluster: &str) -> StoreProble
     let holder = read(holder).cluster;
     StoreProblem::Refused(format!(
         "{} belongs to the cluster `{holder}`, not to `{cluster}`: give this cluster its own store, or join or restore `{holder}`",
-        store.describe()
+        store_name(store)
     ))
 }
 
@@ -247,7 +253,7 @@ fn may_take_over(
     from: &HistoryHead,
     take_over: TakeOver,
 ) -> Result<(), String> {
-    let place = store.describe();
+    let place = store_name(store);
     let cluster = &holder.cluster;
     if *cluster != from.cluster {
         return Err(format!(
@@ -280,7 +286,7 @@ fn unclaimed(store: &Store, cluster: &str) -> StoreProblem {
     };
     StoreProblem::Unclaimed(format!(
         "{} is not the blob storage of the cluster `{cluster}`: it has no file CLUSTER. {question} All nodes need one store, in S3 or in a directory that they share. If you moved the tarballs there, copy the file CLUSTER too. {REFILL_ADVICE}",
-        store.describe()
+        store_name(store)
     ))
 }
 
@@ -294,7 +300,7 @@ fn taken_over(store: &Store, holder: &StoreOwner, ours: &StoreOwner) -> String {
          If it should replace the restored cluster, restore from that backup with `--take-over-store`. If the restored cluster has everything, \
          move the directory away and start the node with an empty one",
         holder.cluster,
-        store.describe(),
+        store_name(store),
         holder.history.as_deref().unwrap_or_default()
     )
 }
@@ -315,9 +321,10 @@ pub(super) fn records(store: &Store) -> Records {
                 // Without its share, a directory has no records either.
                 match store.claimed_by().await {
                     Ok(Some(_)) => Ok(None),
-                    Ok(None) => {
-                        Err(format!("{} has no file CLUSTER. {REFILL_ADVICE}", store.describe()))
-                    }
+                    Ok(None) => Err(format!(
+                        "{} has no file CLUSTER. {REFILL_ADVICE}. {RESTART_WARNING}",
+                        store_name(&store)
+                    )),
                     Err(error) => Err(with_causes(&error)),
                 }
             })

@@ -10,13 +10,14 @@ use cratekeeper_api::{CheckedTarballs, MissingTarball};
 use cratekeeper_backup::check_events;
 use cratekeeper_cluster::{Cluster, HistoryHead};
 use cratekeeper_domain::Feature;
+use cratekeeper_domain::words::counted;
 use cratekeeper_store::{Store, StoreProblemKind};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::in_use;
 use super::refill_claim::complete_claim;
-use super::store::{claim_problem, read_claim};
+use super::store::{claim_problem, read_claim, store_name};
 
 /// The leader looks for the claim each time it looks for questions, the other nodes every 12th time. This is about a minute.
 const CLAIM_EVERY_TICKS: u64 = 12;
@@ -286,9 +287,9 @@ fn report(store: &Store, gaps: &VecDeque<Gap>) {
         let named = missing.iter().take(MISSING_LISTED_MAX);
         let named: Vec<_> = named.map(ToString::to_string).collect();
         format!(
-            "{} lacks at least {} files of published packages: {}. Was it replaced by an older copy, or was a backup without packages restored? Run `cratekeeper restore --packages-only --from BACKUP`, copy the missing files from the store that the nodes used before, or publish or push them again",
-            store.describe(),
-            missing.len(),
+            "{} lacks at least {} of published packages: {}. Was it replaced by an older copy, or was a backup without packages restored? Run `cratekeeper restore --packages-only --from BACKUP`, copy the missing files from the store that the nodes used before, or publish or push them again",
+            store_name(store),
+            counted(missing.len(), "file"),
             named.join("; ")
         )
     });

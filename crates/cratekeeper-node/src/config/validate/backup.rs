@@ -23,6 +23,8 @@ const INTERVAL_MAX: Duration = Duration::from_secs(366 * 24 * 60 * 60);
 /// the node.
 pub(crate) struct Stores {
     pub(crate) tarballs: TarballSettings,
+    /// Whether backups copy the packages from a bucket.
+    pub(crate) bucket_packages: bool,
     /// Connection to S3, for backups.
     access: S3Options,
 }
@@ -48,7 +50,11 @@ fn saved_events_access(location: &str, tarballs: &TarballSettings) -> Option<S3O
 pub(crate) fn stores(config: &ConfigFile) -> anyhow::Result<Stores> {
     let tarballs = tarballs::settings(config)?;
     let access = access(config, &tarballs)?;
-    Ok(Stores { tarballs, access })
+    Ok(Stores { tarballs, bucket_packages: copies_bucket_packages(config), access })
+}
+
+fn copies_bucket_packages(config: &ConfigFile) -> bool {
+    config.backup.packages && config.backup.bucket_packages
 }
 
 pub(super) fn settings(
@@ -64,7 +70,7 @@ pub(super) fn settings(
         to,
         every,
         packages: config.backup.packages,
-        bucket_packages: config.backup.packages && config.backup.bucket_packages,
+        bucket_packages: copies_bucket_packages(config),
         // A node with less free space than its reserve is not ready.
         reserve_bytes: config.node.disk_reserve_bytes.saturating_mul(2),
     }))
