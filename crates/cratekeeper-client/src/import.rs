@@ -64,6 +64,9 @@ pub(super) struct ImportArguments {
     /// Change nothing. Only compare both registries.
     #[arg(long)]
     check: bool,
+    /// Repair crates that blob storage has lost: upload the versions that are here with the same checksum again, and add no others. Only for crates.
+    #[arg(long, conflicts_with_all = ["check", "dry_run", "lock_files", "owners", "accounts"])]
+    repair: bool,
 }
 
 pub(super) async fn run(arguments: ImportArguments, global: &Global) -> anyhow::Result<()> {
@@ -71,6 +74,9 @@ pub(super) async fn run(arguments: ImportArguments, global: &Global) -> anyhow::
         note("a dry run does not compare lock files, because their packages are not here yet");
     }
     match Address::parse(&arguments.source)? {
+        Some(_) if arguments.repair => Err(anyhow!(
+            "`--repair` is only for crates. For other formats, publish the same files again"
+        )),
         Some(address) => Box::pin(packages::run(address, &arguments, global)).await,
         None => Box::pin(crates::run(&arguments, global)).await,
     }

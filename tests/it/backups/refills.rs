@@ -57,7 +57,20 @@ async fn a_refill_of_a_bucket_names_what_was_published_later() {
     assert_eq!(admin.download("saved", "1.0.0").await.body, saved.tarball());
     wait_until("the node checks its files again", async || reports("later 1.0.0").await).await;
 
-    admin.publish(&later).await.expect_ok("the same file");
+    assert!(outcome.stderr.contains("import --repair"), "{}", outcome.stderr);
+    let folder = cluster.scratch.path().join("cargo-cache");
+    let repair = || cluster.cli("import --repair").arg(&folder);
+    fs::create_dir_all(&folder).unwrap();
+    fs::write(folder.join("new.crate"), Package::new("later", "2.0.0").tarball()).unwrap();
+    let changed = later.tar().file("later-1.0.0/extra.txt", b"extra").tarball();
+    fs::write(folder.join("later.crate"), changed).unwrap();
+    assert!(repair().fails().await.contains("cannot use 1 file"));
+
+    fs::write(folder.join("later.crate"), later.tarball()).unwrap();
+    assert_snapshot!(repair().ok().await, @"1 version uploaded again, 1 skipped (not published here)");
+    assert_eq!(admin.download("later", "1.0.0").await.body, later.tarball());
+    assert_eq!(admin.download("later", "2.0.0").await.status, 404);
+
     let repeated = parse(&refill_as_admin(&cluster, &backup).ok().await);
     assert_eq!(repeated["packages"]["copied"], 0);
     assert_eq!(repeated["complete"], true);

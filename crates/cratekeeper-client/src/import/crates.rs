@@ -7,6 +7,7 @@ mod here;
 mod names;
 mod old;
 mod owners;
+mod repair;
 mod report;
 mod tarball;
 
@@ -22,6 +23,7 @@ use self::catalog::{CatalogScan, read_catalog};
 use self::copy::{CopyOutcome, copy};
 use self::here::Here;
 use self::old::{Catalog, OldRegistry};
+use self::repair::repair;
 use self::report::compare;
 use super::owners::Accounts;
 use super::{ImportArguments, access, incomplete, leads_here, must_support, own_config};
@@ -62,6 +64,10 @@ pub(super) async fn run(arguments: &ImportArguments, global: &Global) -> anyhow:
     let CatalogScan { catalog, unread } = found.await.context(context)?;
     let names = names_in(&catalog, &locked);
     let mut here = Here::read(&api, &names).await?;
+    if arguments.repair {
+        return repair(&old, &catalog, &unread, &here, &api).await?.conclude(global.output);
+    }
+
     let mut copied = CopyOutcome::default();
     if let Some(accounts) = accounts {
         let trial = arguments.dry_run.then(|| trial_rules(&config));

@@ -242,13 +242,13 @@ impl<'a> Copier<'a> {
             "vers": version.version.to_string(),
             "import": {
                 "published_at": Timestamp(published_ms.unwrap_or_else(now_ms)),
-                "index_urls": self.index_urls(&tarball, version),
+                "index_urls": index_urls(self.old, self.catalog, &tarball, version),
                 "owners": Vec::from_iter(self.owners.of(name)),
             },
         });
         let refused = match &self.trial {
             Some(rules) => validate(&metadata, tarball, rules.clone()).await,
-            None => self.upload(&metadata, tarball).await,
+            None => upload(self.api, &metadata, tarball).await,
         };
         if let Some(reason) = refused.with_context(context)? {
             return Ok(Some(reason));
@@ -260,31 +260,6 @@ impl<'a> Copier<'a> {
             self.yank(krate, version, true).await?;
         }
         Ok(None)
-    }
-
-    /// Returns the reason if this registry refuses the version.
-    async fn upload(&self, metadata: &Value, tarball: Bytes) -> anyhow::Result<Option<String>> {
-        let body = Bytes::from(frame(metadata, &tarball));
-        // Several large ones are sent at the same time.
-        drop(tarball);
-        refusal(async || self.api.put(&["crates", "new"]).upload(body.clone()).send().await).await
-    }
-
-    /// Returns the index URLs under which the manifest names the old registry. People may have used several.
-    fn index_urls(&self, tarball: &[u8], version: &OldVersion) -> BTreeSet<String> {
-        // This registry explains what is wrong with a manifest that cannot be read.
-        let manifest = read_manifest(tarball).map(|manifest| manifest.dependencies);
-        let is_own = |dependency: &ManifestDependency| {
-            let listed = version.listing.iter().flat_map(|it| &it.dependencies);
-            let mut listed = listed.filter(|it| it.name == dependency.name);
-            match listed.next() {
-                Some(listed) => listed.registry.is_none(),
-                None => self.catalog.contains_key(&dependency.krate.to_lowercase()),
-            }
-        };
-        let own = manifest.unwrap_or_default().into_iter().filter(is_own);
-        let own = own.map(|dependency| dependency.index_url);
-        own.chain(self.old.index_url.clone()).collect()
     }
 
     /// Applies new yanks and owners to the crates that were here before.
@@ -355,6 +330,40 @@ impl Missing<'_> {
     fn key(&self) -> (String, Version) {
         (self.name.to_owned(), self.version.version.clone())
     }
+}
+
+/// Returns the reason if this registry refuses the version.
+pub(super) async fn upload(
+    api: &Api,
+    metadata: &Value,
+    tarball: Bytes,
+) -> anyhow::Result<Option<String>> {
+    let body = Bytes::from(frame(metadata, &tarball));
+    // Several large ones are sent at the same time.
+    drop(tarball);
+    refusal(async || api.put(&["crates", "new"]).upload(body.clone()).send().await).await
+}
+
+/// Returns the index URLs under which the manifest names the old registry. People may have used several.
+pub(super) fn index_urls(
+    old: &OldRegistry,
+    catalog: &Catalog,
+    tarball: &[u8],
+    version: &OldVersion,
+) -> BTreeSet<String> {
+    // This registry explains what is wrong with a manifest that cannot be read.
+    let manifest = read_manifest(tarball).map(|manifest| manifest.dependencies);
+    let is_own = |dependency: &ManifestDependency| {
+        let listed = version.listing.iter().flat_map(|it| &it.dependencies);
+        let mut listed = listed.filter(|it| it.name == dependency.name);
+        match listed.next() {
+            Some(listed) => listed.registry.is_none(),
+            None => catalog.contains_key(&dependency.krate.to_lowercase()),
+        }
+    };
+    let own = manifest.unwrap_or_default().into_iter().filter(is_own);
+    let own = own.map(|dependency| dependency.index_url);
+    own.chain(old.index_url.clone()).collect()
 }
 
 /// Returns the reason if this registry would refuse the version.
