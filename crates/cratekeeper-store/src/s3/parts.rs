@@ -75,7 +75,7 @@ impl Upload {
         match self.earlier.take() {
             Some(mut parts) => {
                 parts.send(self.part).await?;
-                parts.complete(self.bytes).await
+                parts.complete(self.bytes, false).await
             }
             None => self.put().await,
         }
@@ -119,7 +119,7 @@ pub(super) async fn upload_as_part(s3: S3, name: String, bytes: &[u8]) -> StoreR
 
     let mut parts = Parts::begin(s3, name).await?;
     parts.send(part).await?;
-    parts.complete(bytes.len() as u64).await
+    parts.complete(bytes.len() as u64, true).await
 }
 
 /// A part that is arriving. Its checksum is computed meanwhile, so that the server also detects errors of this node's disk.
@@ -206,7 +206,8 @@ impl Parts {
         Ok(())
     }
 
-    async fn complete(mut self, bytes: u64) -> StoreResult<()> {
+    /// `overwrites`: an older object of this size may have the same name.
+    async fn complete(mut self, bytes: u64, overwrites: bool) -> StoreResult<()> {
         self.wait().await?;
         let objects = &self.s3.objects;
         // Servers may need time to join the parts. They get a second for each.
@@ -224,7 +225,7 @@ impl Parts {
         if let Err(error) = complete.send().await {
             // If an answer was lost, the next attempt finds no upload. But then the object exists.
             let size = self.s3.size_of(&objects.key(&self.name)).await;
-            if error.code() == Some("AccessDenied")
+            if (overwrites && error.code() == Some("AccessDenied"))
                 || !matches!(size, Ok(Some(size)) if size == bytes)
             {
                 return Err(StoreError::Unavailable(objects.explain_write(error)));
