@@ -67,8 +67,8 @@ async fn each_package_is_copied_from_a_bucket_once_and_on_request() {
 
     // A takeover and the configuration need no flag.
     let config = cluster.scratch.path().join("backup.toml");
-    let settings = std::fs::read_to_string(cluster.nodes[0].config()).unwrap();
-    std::fs::write(&config, format!("{settings}\n[backup]\nbucket_packages = true\n")).unwrap();
+    let settings = fs::read_to_string(cluster.nodes[0].config()).unwrap();
+    fs::write(&config, format!("{settings}\n[backup]\nbucket_packages = true\n")).unwrap();
     for options in [&["--take-over-place"][..], &["--config", path_text(&config)][..]] {
         let command = [&events[..], options].concat();
         assert_eq!(json(&cluster, &command).await["packages"]["copied"], 0);
