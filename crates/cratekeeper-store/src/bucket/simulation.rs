@@ -52,13 +52,13 @@ async fn send(request: HttpRequest) -> Result<HttpResponse, ConnectorError> {
     let (mut parts, body) = request.into_parts();
     // An HTTP/1.1 server expects only the path. Only proxies expect a whole URL.
     let path = uri.path_and_query().map_or("/", |path| path.as_str());
-    parts.uri = path
-        .parse()
-        .map_err(|error: hyper::http::uri::InvalidUri| ConnectorError::user(error.into()))?;
+    parts.uri =
+        path.parse().map_err(|error: http::uri::InvalidUri| ConnectorError::user(error.into()))?;
     if let (None, Some(authority)) = (parts.headers.get("host"), uri.authority()) {
-        let host = authority.as_str().parse().map_err(
-            |error: hyper::http::header::InvalidHeaderValue| ConnectorError::user(error.into()),
-        )?;
+        let host =
+            authority.as_str().parse().map_err(|error: http::header::InvalidHeaderValue| {
+                ConnectorError::user(error.into())
+            })?;
         parts.headers.insert("host", host);
     }
     let request = hyper::Request::from_parts(parts, body);
