@@ -97,7 +97,12 @@ async fn lists_have_all_formats(cluster: &Cluster, alice: &Client, bob: &Client)
         [r#""vulnerable" data-release="npm:@acme/ui 1.0.0""#, "on 1.x", "Search 3 packages"];
     let page = page_with(cluster, alice.token(), "/", &texts).await;
     assert_eq!(names_in(&page, "new"), ["@acme/ui", "coal", "forge"]);
-    assert_eq!(names_in(&page, "yours"), ["@acme/ui", "coal", "forge"]);
+    // The audit can end after a page has ordered its packages, and before it adds their verdicts.
+    cratekeeper_tests::wait_until("the vulnerable package comes first", async || {
+        let page = page_with(cluster, alice.token(), "/", &texts).await;
+        names_in(&page, "yours") == ["@acme/ui", "coal", "forge"]
+    })
+    .await;
     // Crates without public dependencies need no advisories.
     page_with(cluster, alice.token(), "/", &[r#""clean" data-release="forge 1.0.0""#]).await;
     let texts = ["GHSA-1", "Fixed in <bdi>2.0.0"];
