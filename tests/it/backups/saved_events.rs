@@ -237,6 +237,28 @@ async fn a_new_leader_continues_the_saved_events() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_founders_claim_is_recognized_without_its_volume_or_record() {
+    let mut cluster = Setup::nodes(3).set("backup.events_in_bucket", true).start().await;
+    let (admin, store) = (cluster.admin_at(1), cluster.store());
+    let claim = fs::read_to_string(store.join("CLUSTER")).unwrap();
+    let (_, founder) = claim.trim().split_once("founded-by:").unwrap();
+    let record = store.join("nodes").join(founder);
+    wait_until("the founder has a record", async || record.exists()).await;
+    cluster.transfer_leader(1).await;
+    cluster.nodes[0].kill();
+    fs::remove_file(record).unwrap();
+
+    publish(&admin, "anvils", 1).await;
+    let published = admin.sequence().await;
+    cluster.nodes[1].stop().await;
+    assert!(read_manifest(&store).unwrap()["last_sequence"].as_u64() >= Some(published));
+
+    write(&store.join("CLUSTER"), claim.replace(founder, "another-volume").as_bytes());
+    cluster.nodes[2].stop().await;
+    assert!(cluster.nodes[2].said().contains("belongs to another registry"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_feature_level_that_prevents_saving_counts_as_lag() {
     let mut cluster = saving().set("cluster.feature_level_max", 24).start().await;
     wait_until("the leader reports lag", async || {

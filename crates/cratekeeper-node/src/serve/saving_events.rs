@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use cratekeeper_backup::EventSaver;
-use cratekeeper_cluster::{Cluster, HistoryHead, LeaderTask, LeaderTurn, recorded_sequence};
+use cratekeeper_cluster::{Cluster, HistoryHead, LeaderTask, LeaderTurn};
 use cratekeeper_domain::Feature;
 use cratekeeper_services::app::App;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout};
 
-use super::store::{current_owner, store_name};
+use super::store::{current_owner, is_own_claim, store_name};
 
 /// Pause after a save or a failure. A change after the pause is saved within a second.
 const SAVE_INTERVAL: Duration = Duration::from_secs(10);
@@ -96,17 +96,8 @@ impl EventSaving {
         let owner = current_owner(store)
             .await?
             .with_context(|| format!("{} has no file CLUSTER", store_name(store)))?;
-        let is_same_history = match (&owner.history, &owner.founder) {
-            (Some(history), _) => *history == head.history,
-            // A new registry with the same cluster ID may have claimed an emptied bucket.
-            (None, Some(founder)) => {
-                let record = store.node_records().content(founder).await?.unwrap_or_default();
-                recorded_sequence(&record, &head.history).is_some()
-            }
-            (None, None) => true,
-        };
         ensure!(
-            owner.cluster == head.cluster && is_same_history,
+            is_own_claim(&self.app.cluster, &owner)?,
             "{} belongs to another registry. If that one is permanently gone, write `{} {}` to the file CLUSTER there",
             store_name(store),
             head.cluster,
