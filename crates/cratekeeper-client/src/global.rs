@@ -98,6 +98,12 @@ impl Global {
         if_set(self.ca_file.as_deref())
     }
 
+    /// Returns the CA file that [`Global::api`] uses.
+    pub fn registry_ca_file(&self) -> anyhow::Result<Option<PathBuf>> {
+        let (_, login) = self.registry(None)?;
+        Ok(self.ca_file_or(login.as_ref()))
+    }
+
     /// Returns the file of `--ca-file`, or else that of the login.
     pub(crate) fn ca_file_or(&self, login: Option<&StoredLogin>) -> Option<PathBuf> {
         let passed = self.ca_file().map(Path::to_owned);

@@ -1,8 +1,10 @@
 //! The commands that run or repair a node. `cratekeeper_client::cli` lists and describes them, with all others.
 
 mod backup;
+mod backup_place;
 mod certs;
 mod configuration;
+mod progress;
 mod rebuild;
 mod recover;
 mod refill;

@@ -3,38 +3,31 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
 use cratekeeper_backup::{
-    Archive, CheckTarballs, CopyProgress, CopySpace, CreateOptions, CreatedBackup, PlaceSettings,
-    Source, VerifiedBackup, create, place, verify,
+    Archive, CheckTarballs, CopyProgress, CopySpace, CreateOptions, CreatedBackup, Source,
+    VerifiedBackup, create, verify,
 };
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::BackupApi;
 use cratekeeper_cluster::{EntryId, StoppedNode, VolumeReport};
 use cratekeeper_domain::format_size;
 use cratekeeper_domain::words::{counted, plural};
-use cratekeeper_store::{RecordStore, S3Options, SettingSource, Store};
+use cratekeeper_store::{RecordStore, Store};
 use cratekeeper_wire::backup::Manifest;
-use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
-use tokio_util::task::AbortOnDropHandle;
 
+use super::backup_place::{S3Arguments, open_place, read_stores};
+use super::progress::Progress;
 use super::{Global, Output, print};
-use crate::config::{
-    InvalidConfiguration, Sources, Stores, TarballSettings, encryption, load, stores,
-};
 use crate::serve::open_store;
 
 /// Assumed maximum interval between backups that are not made by the cluster itself.
 const MANUAL_BACKUP_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
-const BAR_REFRESH: Duration = Duration::from_millis(100);
-/// How often the progress is printed without a terminal.
-const LOGGED_EVERY: Duration = Duration::from_secs(10);
 const MISSING_LISTED_MAX: usize = 50;
 /// Space that stays free at the location of a backup. With less than half of it, a node on the same disk is not ready.
 const RESERVE_BYTES: u64 = 512 * 1024 * 1024;
@@ -47,30 +40,6 @@ pub(super) enum BackupCommand {
     Verify(VerifyArguments),
     /// Show the contents of a backup.
     Show(ShowArguments),
-}
-
-/// Connection to S3, for a backup at `s3://bucket/prefix`. Default: the settings for backups and tarballs in the configuration, otherwise the
-/// environment of the S3 client.
-#[derive(Debug, Args)]
-pub(super) struct S3Arguments {
-    /// URL of an S3-compatible store.
-    #[arg(long, value_name = "URL")]
-    endpoint: Option<String>,
-    /// Region of the bucket.
-    #[arg(long)]
-    region: Option<String>,
-    /// Put the bucket in the path instead of the host name.
-    #[arg(long)]
-    path_style: bool,
-    /// Request this server-side encryption with each write: `AES256`, `aws:kms`, `aws:kms:dsse` or `none`.
-    #[arg(long, value_name = "ALGORITHM")]
-    encryption: Option<String>,
-    /// Encrypt with the KMS key that has this ID or ARN.
-    #[arg(long, value_name = "KEY")]
-    kms_key_id: Option<String>,
-    /// Send no checksum headers, for stores that reject them.
-    #[arg(long)]
-    no_checksums: bool,
 }
 
 #[derive(Debug, Args)]
@@ -139,12 +108,13 @@ pub(super) async fn run(command: BackupCommand, global: &Global) -> anyhow::Resu
 
 async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Result<()> {
     let stores = read_stores(arguments.config, global)?;
-    let mut access = access_to(&arguments.to, stores.as_ref());
-    if arguments.data_dir.is_none() && arguments.to.starts_with("s3://") {
+    let ca_file = match &arguments.data_dir {
         // A company's CA usually signs the certificates of both the registry and the bucket.
-        access.ca_certificates = access.ca_certificates.with_file(global.api()?.ca_file())?;
-    }
-    let record_store = place_settings(&arguments.to, arguments.s3, access, global)?.open().await?;
+        None => global.registry_ca_file()?,
+        Some(_) => global.ca_file().map(PathBuf::from),
+    };
+    let record_store =
+        open_place(&arguments.to, arguments.s3, stores.as_ref(), ca_file.as_deref()).await?;
 
     let archive = Archive::find(&record_store).await?;
     let known = archive.as_ref().map_or(0, |archive| archive.manifest.last_sequence);
@@ -234,7 +204,8 @@ async fn open_stopped(directory: PathBuf, archive: Option<Archive>) -> anyhow::R
 
 async fn verify_one(arguments: VerifyArguments, global: &Global) -> anyhow::Result<()> {
     let stores = read_stores(arguments.config, global)?;
-    let record_store = open_place(&arguments.place, arguments.s3, stores.as_ref(), global).await?;
+    let record_store =
+        open_place(&arguments.place, arguments.s3, stores.as_ref(), global.ca_file()).await?;
     let store: Option<Store> = match (&stores, arguments.tarballs) {
         (Some(stores), true) => Some(open_store(&stores.tarballs).await?),
         _ => None,
@@ -261,128 +232,14 @@ async fn verify_one(arguments: VerifyArguments, global: &Global) -> anyhow::Resu
 
 async fn show_one(arguments: ShowArguments, global: &Global) -> anyhow::Result<()> {
     let stores = read_stores(arguments.config, global)?;
-    let record_store = open_place(&arguments.place, arguments.s3, stores.as_ref(), global).await?;
+    let record_store =
+        open_place(&arguments.place, arguments.s3, stores.as_ref(), global.ca_file()).await?;
     let manifest = Archive::open(&record_store).await?.manifest;
     match global.output {
         Output::Json => print::json(&serde_json::to_value(&manifest)?),
         Output::Text => show(&manifest),
     }
     Ok(())
-}
-
-fn read_stores(config: Option<PathBuf>, global: &Global) -> anyhow::Result<Option<Stores>> {
-    if config.is_none() {
-        return Ok(None);
-    }
-    let config = load(&Sources::new(config, Vec::new())).context(InvalidConfiguration)?;
-    let mut stores = stores(&config).context(InvalidConfiguration)?;
-    trust_ca_file(&mut stores.tarballs, global)?;
-    Ok(Some(stores))
-}
-
-/// Applies `--ca-file` to the blob storage.
-pub(super) fn trust_ca_file(tarballs: &mut TarballSettings, global: &Global) -> anyhow::Result<()> {
-    if let TarballSettings::S3(options) = tarballs {
-        options.ca_certificates = options.ca_certificates.with_file(global.ca_file())?;
-    }
-    Ok(())
-}
-
-/// Options of the command override `access`.
-pub(super) fn place_settings(
-    text: &str,
-    s3: S3Arguments,
-    access: S3Options,
-    global: &Global,
-) -> anyhow::Result<PlaceSettings> {
-    let ca_file = global.ca_file().filter(|_| text.starts_with("s3://"));
-    let access = S3Options {
-        endpoint: s3.endpoint.or(access.endpoint),
-        region: s3.region.or(access.region),
-        path_style: s3.path_style || access.path_style,
-        ca_certificates: access.ca_certificates.with_file(ca_file)?,
-        encryption: encryption(
-            SettingSource::CommandLine,
-            s3.encryption.as_deref(),
-            s3.kms_key_id.as_deref(),
-            access.encryption.as_ref(),
-        )?,
-        checksums: access.checksums && !s3.no_checksums,
-        source: SettingSource::CommandLine,
-        ..access
-    };
-    place(text, access)
-}
-
-async fn open_place(
-    text: &str,
-    s3: S3Arguments,
-    stores: Option<&Stores>,
-    global: &Global,
-) -> anyhow::Result<RecordStore> {
-    place_settings(text, s3, access_to(text, stores), global)?.open().await
-}
-
-fn access_to(text: &str, stores: Option<&Stores>) -> S3Options {
-    stores.map_or_else(S3Options::default, |stores| stores.access_to(text))
-}
-
-/// A progress bar, shown only on a terminal. It disappears when it is dropped.
-pub(super) struct Progress {
-    pub(super) at: Arc<AtomicU64>,
-    bar: ProgressBar,
-    tasks: Vec<AbortOnDropHandle<()>>,
-    /// Prints a line in place of the bar.
-    log: Option<Box<dyn Fn() + Send + Sync>>,
-}
-
-impl Progress {
-    /// Shows the progress from event `from` to event `to`.
-    pub(super) fn show(what: &'static str, from: u64, to: u64) -> anyhow::Result<Progress> {
-        let template = "{prefix} {bar:20} {pos} of {len} events, {msg}{eta} left";
-        let bar = ProgressBar::new(to).with_style(ProgressStyle::with_template(template)?);
-        bar.set_prefix(what);
-        bar.set_position(from);
-        bar.reset_eta();
-
-        let at = Arc::new(AtomicU64::new(from));
-        let (moving, position) = (bar.clone(), at.clone());
-        let refresh = move || moving.set_position(position.load(Ordering::Relaxed));
-        Ok(Progress { at, bar, tasks: vec![repeat(BAR_REFRESH, refresh)], log: None })
-    }
-
-    /// Also shows files and bytes. If `is_logged`, prints lines where there is no terminal.
-    pub(super) fn add_files(&mut self, copied: Arc<CopyProgress>, is_logged: bool) {
-        let (bar, at) = (self.bar.clone(), self.at.clone());
-        if !bar.is_hidden() {
-            self.tasks.push(repeat(BAR_REFRESH, move || bar.set_message(format!("{copied}, "))));
-        } else if is_logged {
-            let log = move || {
-                let (event, last) = (at.load(Ordering::Relaxed), bar.length().unwrap_or(0));
-                print::note(format!("{}: {copied}, at event {event} of {last}", bar.prefix()));
-            };
-            self.tasks.push(repeat(LOGGED_EVERY, log.clone()));
-            self.log = Some(Box::new(log));
-        }
-    }
-}
-
-impl Drop for Progress {
-    fn drop(&mut self) {
-        self.bar.finish_and_clear();
-        if let Some(log) = &self.log {
-            log();
-        }
-    }
-}
-
-fn repeat(every: Duration, action: impl Fn() + Send + 'static) -> AbortOnDropHandle<()> {
-    AbortOnDropHandle::new(tokio::spawn(async move {
-        loop {
-            action();
-            tokio::time::sleep(every).await;
-        }
-    }))
 }
 
 fn created_json(created: &CreatedBackup, volume: Option<&VolumeReport>) -> anyhow::Result<Value> {

@@ -18,7 +18,7 @@ use cratekeeper_store::Store;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::backup::Progress;
+use super::progress::Progress;
 use super::{Global, Output, print};
 use crate::config::{Settings, StartSettings, TarballSettings};
 use crate::serve::{claim_for_refill, open_store, store_name};

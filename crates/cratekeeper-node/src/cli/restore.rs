@@ -17,7 +17,8 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::backup::{Progress, S3Arguments, place_settings, trust_ca_file};
+use super::backup_place::{S3Arguments, open_place, trust_ca_file};
+use super::progress::Progress;
 use super::{ConfigurationArguments, Global, Output, configuration, print};
 use crate::config::{InvalidConfiguration, Settings, relative_store, restored_start, stores};
 use crate::secret_file::write_secret;
@@ -76,9 +77,9 @@ pub(super) async fn run(mut arguments: RestoreArguments, global: &Global) -> any
         tracing::warn!("{warning}");
     }
 
-    let access = stores(&config)?.access_to(&arguments.from);
-    let place = place_settings(&arguments.from, arguments.s3, access, global)?;
-    let archive = Archive::open(&place.open().await?).await?;
+    let stores = stores(&config)?;
+    let place = open_place(&arguments.from, arguments.s3, Some(&stores), global.ca_file()).await?;
+    let archive = Archive::open(&place).await?;
     if arguments.packages_only {
         let refilled = Box::pin(super::refill::run(&archive, &settings, global)).await;
         observed.stop().await;
