@@ -129,15 +129,17 @@ async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Resu
         }
     };
 
+    let bucket_packages = !arguments.without_packages
+        && (arguments.bucket_packages || stores.is_some_and(|it| it.bucket_packages));
     let position = source.position(0).await?;
     ensure!(
-        position.packages.is_some() || !arguments.bucket_packages,
+        position.packages.is_some() || !bucket_packages,
         "cannot copy the packages: their location is unknown. Upgrade the registry, or add --config for a stopped node"
     );
     let (until, copied) = (position.head.sequence, Arc::new(CopyProgress::default()));
     let mut progress = Progress::show("backing up", known, until)?;
     // Other backups stay quiet, because cron mails their output.
-    progress.add_files(copied.clone(), arguments.bucket_packages);
+    progress.add_files(copied.clone(), bucket_packages);
     let options = CreateOptions {
         check: arguments.check_tarballs,
         every: match source {
@@ -147,7 +149,7 @@ async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Resu
         },
         take_over: arguments.take_over_place,
         packages: !arguments.without_packages,
-        bucket_packages: arguments.bucket_packages || stores.is_some_and(|it| it.bucket_packages),
+        bucket_packages,
         copied,
         space: CopySpace { spool: std::env::temp_dir(), reserve_bytes: RESERVE_BYTES },
     };
