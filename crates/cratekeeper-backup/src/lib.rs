@@ -33,7 +33,7 @@ pub use place::{PlaceSettings, place};
 pub use refill::find_missing_packages;
 pub use restore::{Target, Until, earlier_restore, order, target};
 pub use risk::StorageLayout;
-pub use saved_events::continuation::{add_saved_events, newest_known_event, newest_saved_event};
+pub use saved_events::continuation::{NewestEvents, add_saved_events, newest_events};
 pub use saved_events::saved_history;
 pub use saved_events::saver::EventSaver;
 pub use schedule::{BackupSettings, run_scheduled_backups};

@@ -55,24 +55,27 @@ async fn newer_events(archive: &Archive, store: &Store) -> anyhow::Result<Option
     Ok((end < saved_end).then_some(saved))
 }
 
-/// Returns the newest event that a history has saved, or 0 if none can be read.
-pub async fn newest_saved_event(store: &Store, history: &str) -> u64 {
-    let saved = find(store, history).await.unwrap_or_default();
-    saved.map_or(0, |it| it.manifest.last_sequence)
+/// How far a history is known to have come. 0 stands for no event.
+pub struct NewestEvents {
+    /// The newest saved event, if the manifest can be read.
+    pub saved: u64,
+    /// The newest committed event. Nodes record that about every ten seconds.
+    pub committed: u64,
 }
 
-/// Returns the newest event that a history is known to have committed, or 0. Nodes record that about every ten seconds.
-pub async fn newest_known_event(store: &Store, history: &str) -> anyhow::Result<u64> {
-    let mut newest = newest_saved_event(store, history).await;
+pub async fn newest_events(store: &Store, history: &str) -> anyhow::Result<NewestEvents> {
+    let archive = find(store, history).await.unwrap_or_default();
+    let saved = archive.map_or(0, |it| it.manifest.last_sequence);
+    let mut committed = saved;
 
     let records = store.node_records();
     let mut entries = records.list_all().await?;
     entries.retain(|it| !it.name.contains('/'));
     for entry in entries {
         let record = records.content(&entry.name).await?.unwrap_or_default();
-        newest = newest.max(recorded_sequence(&record, history).unwrap_or(0));
+        committed = committed.max(recorded_sequence(&record, history).unwrap_or(0));
     }
-    Ok(newest)
+    Ok(NewestEvents { saved, committed })
 }
 
 async fn find(store: &Store, history: &str) -> anyhow::Result<Option<Archive>> {

@@ -1,8 +1,8 @@
 //! Compares a backup with what the blob storage knows: which events to restore, whether that would undo a later restore, and what is lost.
 
 use cratekeeper_backup::{
-    Archive, Target, Until, add_saved_events, earlier_restore, newest_known_event,
-    newest_saved_event, saved_history, target,
+    Archive, NewestEvents, Target, Until, add_saved_events, earlier_restore, newest_events,
+    saved_history, target,
 };
 use cratekeeper_cluster::{HistoryHead, StoreOwner, StoreProblem};
 use cratekeeper_store::Store;
@@ -117,7 +117,7 @@ impl RestorePlan {
             return Ok(false);
         }
         // If a node has started with that history, it may have run for years without saving.
-        Ok(newest_known_event(store, history).await? == 0)
+        Ok(newest_events(store, history).await?.committed == 0)
     }
 
     async fn find_gap(
@@ -135,16 +135,17 @@ impl RestorePlan {
         }
 
         let history = self.archive.manifest.owner.history.as_str();
-        let (first, newest) = (self.target.sequence + 1, newest_known_event(store, history).await?);
-        if first <= newest {
-            gap.missing_events = newest - self.target.sequence;
+        let NewestEvents { saved, committed } = newest_events(store, history).await?;
+        let first = self.target.sequence + 1;
+        if first <= committed {
+            gap.missing_events = committed - self.target.sequence;
             gap.warnings.push(format!(
-                "at least the events {first} to {newest} are missing: the blob storage shows that the registry had committed them. \
+                "at least the events {first} to {committed} are missing: the blob storage shows that the registry had committed them. \
                  If a newer volume or backup exists, restore that instead. Otherwise, repeat the lost publishes, removals and token revocations"
             ));
         }
 
-        if !self.saves_events && first <= newest_saved_event(store, history).await {
+        if !self.saves_events && first <= saved {
             gap.warnings.push(format!(
                 "{} has newer events, which were not restored. If you trust everyone who can write there, restore again with backup.events_in_bucket = true",
                 store.saved_events(history).location()
@@ -152,7 +153,7 @@ impl RestorePlan {
         }
 
         if let Some(other) = previous.filter(|it| *it != history)
-            && let reached @ 1.. = newest_known_event(store, other).await?
+            && let reached @ 1.. = newest_events(store, other).await?.committed
         {
             gap.warnings.push(format!(
                 "the blob storage belonged to the history {other}, which had reached event {reached}. Its changes since its own restore are missing. \
