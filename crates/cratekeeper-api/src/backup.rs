@@ -83,20 +83,24 @@ pub struct MissingTarball {
     pub found: Option<u64>,
 }
 
+impl MissingTarball {
+    /// Describes what is wrong with the file in `place`, such as `store` or `backup`.
+    pub fn describe(&self, place: &str) -> String {
+        let MissingTarball { name, version, checksum, bytes, .. } = self;
+        let file = self.file.as_ref().map(|file| format!(" {file}")).unwrap_or_default();
+        let object =
+            self.object.as_ref().map(|id| format!(" in the object {id}")).unwrap_or_default();
+        let problem = match self.found {
+            None => format!("is not in the {place}"),
+            Some(found) if found == *bytes => "is corrupt".to_owned(),
+            Some(found) => format!("has {found} bytes instead of {bytes}"),
+        };
+        format!("{name} {version}{file} ({checksum}){object} {problem}")
+    }
+}
+
 impl fmt::Display for MissingTarball {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} ", self.name, self.version)?;
-        if let Some(file) = &self.file {
-            write!(f, "{file} ")?;
-        }
-        write!(f, "({})", self.checksum)?;
-        if let Some(object) = &self.object {
-            write!(f, " in the object {object}")?;
-        }
-        match self.found {
-            None => f.write_str(" is not in the store"),
-            Some(found) if found == self.bytes => f.write_str(" is corrupt"),
-            Some(found) => write!(f, " has {found} bytes instead of {}", self.bytes),
-        }
+        f.write_str(&self.describe("store"))
     }
 }

@@ -46,7 +46,6 @@ pub(crate) use signals::Stop;
 pub(crate) use store::TakeOver;
 #[cfg(feature = "simulation")]
 pub(crate) use store::claim_restored;
-pub(crate) use store::store_name;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;

@@ -18,7 +18,15 @@ pub enum Store {
 }
 
 impl Store {
-    /// Kind and location of the store (`s3` or `disk`), for logs and status.
+    /// Name of the store in messages. The URL of a bucket already shows its kind.
+    pub fn name(&self) -> String {
+        match self {
+            Store::Disk(disk) => disk.describe(),
+            Store::S3(s3) => s3.bucket.describe(),
+        }
+    }
+
+    /// Kind (`s3` or `disk`) and location of the store. Nodes store this text and clients parse it, so it must not change.
     pub fn describe(&self) -> String {
         match self {
             Store::Disk(disk) => disk.describe(),

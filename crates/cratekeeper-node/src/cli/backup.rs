@@ -372,8 +372,7 @@ fn tarballs_text(checked: Option<u64>, missing: &[&MissingTarball], place: &str)
     };
     print::line(format!("package files in the {place}: {checked}, {} missing", missing.len()));
     for missing in missing.iter().take(MISSING_LISTED_MAX) {
-        let line = format!("missing: {missing}");
-        print::line(line.replace("is not in the store", &format!("is not in the {place}")));
+        print::line(format!("missing: {}", missing.describe(place)));
     }
     let more = missing.len().saturating_sub(MISSING_LISTED_MAX);
     if more > 0 {

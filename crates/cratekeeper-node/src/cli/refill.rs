@@ -21,7 +21,7 @@ use tokio::time::sleep;
 use super::progress::Progress;
 use super::{Global, Output, print};
 use crate::config::{Settings, StartSettings, TarballSettings};
-use crate::serve::{claim_for_refill, open_store, store_name};
+use crate::serve::{claim_for_refill, open_store};
 
 /// How long nodes that have waited for the claim may take to elect a leader, and to return to their load balancer.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -56,7 +56,7 @@ pub(super) async fn run(
         }
     };
 
-    let report = Report { store: store_name(&refill.store), shared, checked_until, packages };
+    let report = Report { store: refill.store.name(), shared, checked_until, packages };
     match global.output {
         Output::Json => print::json(&report.json(began.elapsed())),
         Output::Text => report.print(),

@@ -9,7 +9,7 @@ use cratekeeper_cluster::{Cluster, HistoryHead, StoreOwner};
 use cratekeeper_domain::{Event, InstallationEvent, StreamId};
 use cratekeeper_store::Store;
 
-use super::store::{owner_of, read, store_name, written};
+use super::store::{owner_of, read, written};
 
 /// In a provisional claim, this and the expected history replace the founder.
 const PROVISIONAL: &str = "refill-of-";
@@ -39,7 +39,7 @@ pub(crate) async fn claim_for_refill(
         return Ok(was_missing);
     }
 
-    let (holder, place) = (read(&claim), store_name(store));
+    let (holder, place) = (read(&claim), store.name());
     ensure!(
         holder.cluster == owner.cluster,
         "cannot refill {place}: it belongs to the cluster `{}`, not to `{}`. Correct the section [tarballs] of the configuration",
@@ -79,7 +79,7 @@ pub(super) fn provisional_problem(
     let history = provisional_history(&holder)?;
     Some(format!(
         "{} was refilled for the history {history}, and this registry has not claimed it. If it belongs to this registry, repeat `cratekeeper restore --packages-only` with its backup, --server and an admin token. Or write `{}` to the file CLUSTER there",
-        store_name(store),
+        store.name(),
         written(&owner_of(here))
     ))
 }

@@ -11,7 +11,7 @@ use cratekeeper_services::app::App;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout};
 
-use super::store::{current_owner, is_own_claim, store_name};
+use super::store::{current_owner, is_own_claim};
 
 /// Pause after a save or a failure. A change after the pause is saved within a second.
 const SAVE_INTERVAL: Duration = Duration::from_secs(10);
@@ -95,11 +95,11 @@ impl EventSaving {
         let store = &self.app.store;
         let owner = current_owner(store)
             .await?
-            .with_context(|| format!("{} has no file CLUSTER", store_name(store)))?;
+            .with_context(|| format!("{} has no file CLUSTER", store.name()))?;
         ensure!(
             is_own_claim(&self.app.cluster, &owner)?,
             "{} belongs to another registry. If that one is permanently gone, write `{} {}` to the file CLUSTER there",
-            store_name(store),
+            store.name(),
             head.cluster,
             head.history
         );

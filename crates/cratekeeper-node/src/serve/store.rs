@@ -23,11 +23,6 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 const FOUNDED_BY: &str = "founded-by:";
 const RESTART_WARNING: &str = "Do not restart nodes; they cannot rejoin until the refill";
 
-/// Names the store in messages. The URL of a bucket already shows its kind.
-pub(crate) fn store_name(store: &Store) -> String {
-    store.describe().trim_start_matches("s3 ").to_owned()
-}
-
 /// Formats the claim as it is stored: the cluster, and after a space the ID of a restored history, or the volume that founded the
 /// cluster. The store is claimed before the first history has an ID. Release 0.1.0 wrote only the cluster.
 pub(super) fn written(owner: &StoreOwner) -> String {
@@ -116,7 +111,7 @@ impl StoreOwnership for TarballStore {
                 let advice = saved_events_advice(store, None).await;
                 return Err(StoreProblem::Refused(format!(
                     "{} belongs to the cluster `{cluster}`, which was bootstrapped earlier with another data directory. If that directory still exists, put it back. If other nodes of the cluster are alive, let this one join them. If all are lost, restore a backup (`cratekeeper restore`, or cluster.restore_from){advice}. To found a new registry instead, give it an empty store",
-                    store_name(store)
+                    store.name()
                 )));
             }
             Err(belongs_to_another(store, &holder, cluster))
@@ -127,7 +122,7 @@ impl StoreOwnership for TarballStore {
     fn check(&self, owner: StoreOwner) -> CheckFuture<'_> {
         let TarballStore(store) = self;
         Box::pin(async move {
-            let (place, cluster) = (store_name(store), &owner.cluster);
+            let (place, cluster) = (store.name(), &owner.cluster);
             let Some(holder) = store.claimed_by().await.map_err(unavailable)? else {
                 return Err(unclaimed(store, cluster));
             };
@@ -161,7 +156,7 @@ impl StoreOwnership for TarballStore {
 
 pub(super) async fn read_claim(store: &Store) -> Result<Option<String>, StoreProblem> {
     let Ok(claim) = tokio::time::timeout(CONFIRM_TIMEOUT, store.claimed_by()).await else {
-        let why = format!("{} did not respond in time", store_name(store));
+        let why = format!("{} did not respond in time", store.name());
         return Err(StoreProblem::Unavailable(why));
     };
     claim.map_err(unavailable)
@@ -180,7 +175,7 @@ fn confirm_claim(
         _ if holder.cluster == owner.cluster => Ok(()),
         _ => Err(StoreProblem::Refused(format!(
             "{} belongs to the cluster `{}`, but this node is a member of `{}`: configure the store that `{}` uses",
-            store_name(store),
+            store.name(),
             holder.cluster,
             owner.cluster,
             owner.cluster
@@ -210,7 +205,7 @@ pub(super) fn claim_problem(
         None => format!("{problem}. {RESTART_WARNING}"),
         Some(holder) => format!(
             "another cluster has taken over {}, which this registry still uses: the file CLUSTER there contains `{holder}`. This registry continues, but its nodes cannot restart. If it is the one to keep, stop the other cluster, and write `{}` to that file",
-            store_name(store),
+            store.name(),
             written(&owner)
         ),
     })
@@ -220,7 +215,7 @@ fn belongs_to_another(store: &Store, holder: &str, cluster: &str) -> StoreProble
     let holder = read(holder).cluster;
     StoreProblem::Refused(format!(
         "{} belongs to the cluster `{holder}`, not to `{cluster}`: give this cluster its own store, or join or restore `{holder}`",
-        store_name(store)
+        store.name()
     ))
 }
 
@@ -277,7 +272,7 @@ fn may_take_over(
     from: &HistoryHead,
     take_over: TakeOver,
 ) -> Result<(), String> {
-    let place = store_name(store);
+    let place = store.name();
     let cluster = &holder.cluster;
     if *cluster != from.cluster {
         return Err(format!(
@@ -310,7 +305,7 @@ fn unclaimed(store: &Store, cluster: &str) -> StoreProblem {
     };
     StoreProblem::Unclaimed(format!(
         "{} is not the blob storage of the cluster `{cluster}`: it has no file CLUSTER. {question} All nodes need one store, in S3 or in a directory that they share. If you moved the tarballs there, copy the file CLUSTER too. {REFILL_ADVICE}",
-        store_name(store)
+        store.name()
     ))
 }
 
@@ -324,7 +319,7 @@ fn taken_over(store: &Store, holder: &StoreOwner, ours: &StoreOwner) -> String {
          If it should replace the restored cluster, restore from that backup with `--take-over-store`. If the restored cluster has everything, \
          move the directory away and start the node with an empty one",
         holder.cluster,
-        store_name(store),
+        store.name(),
         holder.history.as_deref().unwrap_or_default()
     )
 }
@@ -347,7 +342,7 @@ pub(super) fn records(store: &Store) -> Records {
                     Ok(Some(_)) => Ok(None),
                     Ok(None) => Err(format!(
                         "{} has no file CLUSTER. {REFILL_ADVICE}. {RESTART_WARNING}",
-                        store_name(&store)
+                        store.name()
                     )),
                     Err(error) => Err(with_causes(&error)),
                 }

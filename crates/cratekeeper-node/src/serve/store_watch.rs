@@ -17,7 +17,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::in_use;
 use super::refill_claim::complete_claim;
-use super::store::{claim_problem, read_claim, store_name};
+use super::store::{claim_problem, read_claim};
 
 /// The leader looks for the claim each time it looks for questions, the other nodes every 12th time. This is about a minute.
 const CLAIM_EVERY_TICKS: u64 = 12;
@@ -288,7 +288,7 @@ fn report(store: &Store, gaps: &VecDeque<Gap>) {
         let named: Vec<_> = named.map(ToString::to_string).collect();
         format!(
             "{} lacks at least {} of published packages: {}. Was it replaced by an older copy, or was a backup without packages restored? Run `cratekeeper restore --packages-only --from BACKUP`, copy the missing files from the store that the nodes used before, or publish or push them again",
-            store_name(store),
+            store.name(),
             counted(missing.len(), "file"),
             named.join("; ")
         )
