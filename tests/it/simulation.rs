@@ -93,6 +93,11 @@ fn a_node_without_its_bucket_gives_way() {
     assert_checked("bucket fails for one node", "takeovers from a node without its bucket");
 }
 
+#[test]
+fn reads_without_a_quorum_end_at_the_limit() {
+    assert_checked("lost quorum", "reads without a quorum after a restart");
+}
+
 /// Injects only this fault. Not every injection has its result checked, so this tries seeds until one has counted the check.
 fn assert_checked(fault: &str, check: &str) {
     let first = prove_time().map_or(1, |_| seed(fault));

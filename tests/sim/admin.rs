@@ -16,6 +16,7 @@ use crate::board::Board;
 use crate::images::{Named, pull_everywhere};
 use crate::packages::{DOCUMENTED, Download, NAMESPACES, download_everywhere};
 use crate::space::{self, Load};
+use crate::token_reader::TokenReader;
 use crate::traffic::Traffic;
 use crate::wire::{ask, call};
 use crate::years::{self, Script};
@@ -31,6 +32,8 @@ pub(crate) enum Errand {
     Snapshot(String),
     /// Check that a publish through each of these nodes succeeds soon, even if another node has a fault.
     Reach(Vec<String>),
+    /// Run this client in the background.
+    ReadWithToken(Arc<TokenReader>),
     /// Publish at each of these nodes, and check that every other node shows the result.
     Prove(Vec<String>),
     /// Pull all that these images contain from each of these nodes.
@@ -105,6 +108,9 @@ pub(crate) async fn serve(
                     let (admin, prover) = (admin.clone(), prover.clone());
                     tokio::spawn(async move { admin.reach(&prover, &host).await });
                 }
+            }
+            Errand::ReadWithToken(reader) => {
+                tokio::spawn(reader.run(admin.board.clone(), prover.clone()));
             }
             chore => chores.send(chore)?,
         }

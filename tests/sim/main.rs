@@ -23,6 +23,7 @@ mod space;
 mod stage;
 mod store;
 mod swarm;
+mod token_reader;
 mod traffic;
 mod wire;
 mod years;

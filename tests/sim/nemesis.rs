@@ -1,6 +1,7 @@
 //! Injects faults: chooses one, lets it last, heals it, pauses, and chooses the next.
 
 mod complete;
+mod lost_quorum;
 mod recovery;
 mod slowness;
 
@@ -62,11 +63,18 @@ pub(crate) struct Nemesis {
     dice: Dice,
     next: Duration,
     cures: Vec<(Duration, Cure)>,
+    /// Selects how the quorum is lost next.
+    quorum_case: u64,
 }
 
 impl Nemesis {
     pub(crate) fn new(seed: u64) -> Nemesis {
-        Nemesis { dice: Dice::new(seed, "nemesis"), next: Duration::ZERO, cures: Vec::new() }
+        Nemesis {
+            dice: Dice::new(seed, "nemesis"),
+            next: Duration::ZERO,
+            cures: Vec::new(),
+            quorum_case: seed,
+        }
     }
 
     /// Heals faults that are due, and injects the next one. Called after each tick.
@@ -160,6 +168,7 @@ impl Nemesis {
             Fault::HungDisk => self.hang_disk(stage, one),
             Fault::SwappedAddresses => return self.swap_addresses(stage, until),
             Fault::StoreFailsForOne => self.fail_store_for_one(stage, one),
+            Fault::LostQuorum => return self.lose_quorum(stage),
             Fault::Restart => {
                 stage.nodes[one].lock().ask_to_stop();
                 self.cures.push((until + Duration::from_secs(5), Cure::PowerOn(one)));

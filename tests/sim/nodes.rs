@@ -242,6 +242,10 @@ impl Slot {
             ("cluster.election_max_ms", swarm.election.1.as_millis()),
             ("cluster.snapshot_entries", swarm.snapshot_entries.into()),
             ("cluster.keep_entries", swarm.keep_entries.into()),
+            (
+                "registry.reads_without_quorum_seconds",
+                swarm.reads_without_quorum().as_secs().into(),
+            ),
         ];
         all.extend(numbers.map(|(key, value)| format!("{key}={value}")));
         // Uploads have small parts in a simulation, and there is a maximum number of them.

@@ -233,7 +233,10 @@ fn judge_clients(stage: &mut Stage, trace: Option<&Path>) {
     {
         stage.board.say(&format!("the history is not kept: {error}"));
     }
-    let verdict = history::judge(&history, &last, Promises::ALWAYS);
+
+    let mut promises = Promises::ALWAYS;
+    promises.revoked_reads_ns += stage.swarm.reads_without_quorum().as_secs() * 1_000_000_000;
+    let verdict = history::judge(&history, &last, promises);
     stage.operations = verdict.operations() as u64;
     stage.unknown = verdict.unknown as u64;
     for sentence in verdict.violations.iter().chain(&verdict.undecided) {

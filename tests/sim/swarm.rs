@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use crate::dice::Dice;
 
+/// The value of `registry.reads_without_quorum_seconds`, for the seeds that set it.
+pub(crate) const READS_WITHOUT_QUORUM: Duration = Duration::from_secs(45);
+
 /// The possible faults, and how often they happen.
 #[derive(Debug, Clone)]
 pub(crate) struct Swarm {
@@ -78,6 +81,8 @@ pub(crate) enum Fault {
     SwappedAddresses,
     /// The store refuses the requests of one node, or never answers them.
     StoreFailsForOne,
+    /// A minority loses the quorum for longer than it may serve reads without one.
+    LostQuorum,
 }
 
 impl Fault {
@@ -112,7 +117,7 @@ impl Fault {
     ];
 
     /// Faults that fewer seeds have. They are drawn with their own dice, so that one more does not change the other seeds.
-    const RARE: [Fault; 2] = [Fault::SwappedAddresses, Fault::StoreFailsForOne];
+    const RARE: [Fault; 3] = [Fault::SwappedAddresses, Fault::StoreFailsForOne, Fault::LostQuorum];
 
     /// Finds a fault by its name.
     pub(crate) fn named(name: &str) -> Result<Fault, String> {
@@ -155,6 +160,7 @@ impl Fault {
             Fault::StoreMoves => "tarball store moves",
             Fault::SwappedAddresses => "swapped addresses",
             Fault::StoreFailsForOne => "bucket fails for one node",
+            Fault::LostQuorum => "lost quorum",
         }
     }
 }
@@ -166,6 +172,11 @@ impl Swarm {
         self.store_trouble == 0.0
             && !self.faults.contains(&Fault::StoreAway)
             && !self.faults.contains(&Fault::StoreFailsForOne)
+    }
+
+    /// Returns for how long nodes may serve reads without a quorum, during any fault. Zero turns that off.
+    pub(crate) fn reads_without_quorum(&self) -> Duration {
+        if self.faults.contains(&Fault::LostQuorum) { READS_WITHOUT_QUORUM } else { Duration::ZERO }
     }
 
     pub(crate) fn has_packages(&self) -> bool {

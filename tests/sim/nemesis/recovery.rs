@@ -64,7 +64,7 @@ impl Nemesis {
     }
 
     /// Injects no other fault until the recovery from this one is checked.
-    fn expect_recovery(&mut self, stage: &Stage, healed_at: Duration) {
+    pub(super) fn expect_recovery(&mut self, stage: &Stage, healed_at: Duration) {
         stage.store.trouble(0.0);
         self.cures.push((healed_at + RECOVERY_TIMEOUT, Cure::ExpectRecovered));
         self.next = healed_at + RECOVERY_TIMEOUT + REACH_WITHIN;
