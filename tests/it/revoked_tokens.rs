@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use cratekeeper_domain::TokenText;
-use cratekeeper_tests::{Client, Package, Setup, wait_until};
+use cratekeeper_tests::{Client, Package, Setup, Visitor, wait_until};
 use serde_json::json;
 
 use crate::access_matrix::requests_with_a_token;
@@ -95,4 +95,34 @@ async fn a_lagging_node_can_revoke_a_new_token() {
     cluster.admin_at(behind).delete(&path).await.expect_ok("the revocation");
     let package = Package::new("late", "1.0.0");
     admin.with_token(&token).publish(&package).await.expect_status(401);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revocation_names_the_members_that_lack_it() {
+    const HEADER: &str = "cratekeeper-lacking-members";
+    let mut cluster = Setup::nodes(3).start().await;
+    // Requests go to the first node, which must ask the leader.
+    cluster.transfer_leader(1).await;
+    let admin = cluster.admin_at(0);
+    admin.create_account("alice", "publisher").await.expect_status(200);
+    let body = json!({"name": "stolen", "scopes": ["read"]});
+    let revoke = async || {
+        let (id, _) = admin.create_token("alice", &body).await;
+        admin.delete(&format!("/api/v1/tokens/{id}")).await.expect_ok("the revocation")
+    };
+    wait_until("all members keep up", async || revoke().await.header(HEADER).is_none()).await;
+
+    cluster.nodes[2].kill();
+    let lost = cluster.nodes[2].name.as_str();
+    assert_eq!(revoke().await.header(HEADER), Some(lost));
+    assert_eq!(admin.create_account("bob", "reader").await.header(HEADER), None);
+
+    let warning = format!("have not confirmed the change: {lost}.");
+    let printed = cluster.cli("account disable bob").succeeds().await.stderr;
+    assert!(printed.contains(&warning), "{printed}");
+
+    let visitor = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
+    visitor.submit("/admin/accounts/alice", &[("change", "disable")]).await.expect_status(303);
+    let page = visitor.get("/admin/accounts/alice").await.text();
+    assert!(page.contains(&warning), "{page}");
 }

@@ -22,6 +22,7 @@ mod events;
 pub mod exception_command;
 mod imports;
 mod index;
+pub mod lacking_members;
 mod limits;
 pub mod mirrored;
 mod namespaces;

@@ -12,6 +12,7 @@ mod retry;
 mod stored_login;
 
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 
 use anyhow::{Context, anyhow, bail};
 pub use call::Call;
@@ -23,7 +24,7 @@ pub(crate) use cargo_files::{
 pub(crate) use cargo_login::{TOKENS, env_marker};
 use connection::{base, built};
 pub use connection::{http_client, http_client_trusting, in_time};
-use cratekeeper_api::Me;
+use cratekeeper_api::{Me, lacking_members};
 use cratekeeper_base::CaCertificates;
 use cratekeeper_domain::index_path;
 pub use hints::connection_hints;
@@ -36,6 +37,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 pub(crate) use stored_login::StoredLogin;
 use url::Url;
+
+use crate::terminal::note;
 
 /// Maximum number of repetitions of a read whose upstream is slow.
 const PENDING_REPEATS_MAX: usize = 4;
@@ -267,7 +270,7 @@ impl Api {
     }
 
     async fn execute_once(&self, client: &Client, request: Request) -> anyhow::Result<Response> {
-        let sent = client.execute(request).await;
+        let sent = client.execute(request).await.inspect(warn_of_lacking_members);
         sent.map_err(reqwest::Error::without_url).map_err(|error| {
             let (server, hint) = (self.server.clone(), hint(&error, &self.server));
             anyhow::Error::new(error).context(Unreachable { server, hint })
@@ -312,6 +315,16 @@ impl Api {
             | StatusCode::GATEWAY_TIMEOUT => TryAgain(message).into(),
             _ => ApiRejection { status, message }.into(),
         }
+    }
+}
+
+/// Warns only once, because a command can make hundreds of changes.
+fn warn_of_lacking_members(answer: &Response) {
+    static WARNED: Once = Once::new();
+    if let Some(header) = answer.headers().get(lacking_members::HEADER)
+        && let Ok(members) = header.to_str()
+    {
+        WARNED.call_once(|| note(format!("warning: {}", lacking_members::warning(members))));
     }
 }
 

@@ -9,6 +9,7 @@ mod other_readings;
 mod package;
 mod public;
 mod reads;
+mod restrictions;
 mod retention;
 
 use std::collections::BTreeSet;

@@ -13,6 +13,7 @@ mod docs_cookie;
 pub mod downloader;
 pub mod extractors;
 pub mod job;
+pub mod lacking_members;
 pub mod lookup;
 pub mod old_address;
 pub mod owners;

@@ -14,6 +14,7 @@ use cratekeeper_http::api::cluster;
 use cratekeeper_http::api::events::StreamSlots;
 use cratekeeper_http::error::{ApiError, panicked};
 use cratekeeper_http::request::contact::confirmed_first;
+use cratekeeper_http::request::lacking_members;
 use cratekeeper_http::request::old_address;
 use cratekeeper_http::request::rate_limit::{RateLimit, limited};
 use cratekeeper_http::response::deadline::answered_in_time;
@@ -83,9 +84,11 @@ pub(crate) fn router(
 async fn wrapped(State(pages): State<Arc<PageState>>, request: Request, next: Next) -> Response {
     let app = &pages.app;
     let _running = (!cluster::is_removal(&request)).then(|| app.running_requests.begin());
+    let only_reads = request.method().is_safe();
     let answer = async |request| match old_address::refusal(app, &request) {
         Some(refusal) => refusal.into_response(),
-        None => next.run(request).await,
+        None if only_reads => next.run(request).await,
+        None => lacking_members::report(app, request, next).await,
     };
     let answer = async |request| confirmed_first(app, request, answer).await;
     let answer = async |request| answered_in_time(app, request, answer).await;

@@ -9,6 +9,7 @@ use cratekeeper_domain::{Format, RequestId, Scope, Visibility};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::{Caller, unconfirmed, visibility_for};
 use cratekeeper_http::request::cookies;
+use cratekeeper_http::request::lacking_members;
 use cratekeeper_http::request::query::parameter;
 use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{
@@ -55,6 +56,7 @@ pub(crate) struct Visit {
     now_ms: u64,
     /// Packages that the page about a missing one suggests.
     similar: OnceLock<Vec<ListedPackage>>,
+    lacking_warning: OnceLock<String>,
 }
 
 /// A visitor who may not have signed in, even if only accounts may read the registry.
@@ -92,6 +94,7 @@ impl Visit {
                 request_id: hex::encode(id.unwrap_or_default().0),
                 now_ms: app.cluster.time_ms(),
                 similar: OnceLock::new(),
+                lacking_warning: OnceLock::new(),
             }
         })
     }
@@ -163,6 +166,13 @@ impl Visit {
         mirrors.all().next().is_some() || mirrors.all_public().next().is_some()
     }
 
+    /// Returns a warning if members lack what the visitor has just revoked, denied or removed.
+    fn lacking_warning(&self) -> Option<&str> {
+        let members = lacking_members::for_page(&self.app, &self.headers)?;
+        let warning = || cratekeeper_api::lacking_members::warning(&members);
+        Some(self.lacking_warning.get_or_init(warning).as_str())
+    }
+
     pub(crate) fn frame(&self) -> Frame<'_> {
         let settings = &self.app.settings;
         let visitor = self
@@ -179,7 +189,9 @@ impl Visit {
             has_mirrors: self.has_mirrors(),
             here: &self.here,
             search: &self.search,
-            warning: (!self.app.cluster.knows_tokens_now()).then_some(NO_MAJORITY),
+            warning: (!self.app.cluster.knows_tokens_now())
+                .then_some(NO_MAJORITY)
+                .or_else(|| self.lacking_warning()),
             cluster: self.cluster.as_ref(),
             now_ms: self.now_ms,
         }

@@ -27,6 +27,7 @@ use crate::limits::WITHDRAWAL_BODY_BYTES_MAX;
 use crate::request::body::{IncomingBody, parse_json};
 use crate::request::caller::Caller;
 use crate::request::extractors::Admin;
+use crate::request::lacking_members;
 
 /// Withdraw releases, or restore them.
 ///
@@ -145,7 +146,12 @@ impl Work<'_> {
             actor: self.caller.author().await?,
         };
         match self.app.cluster.execute(request, self.deadline()).await {
-            Ok(executed) => Ok(Ok(executed)),
+            Ok(executed) => {
+                if self.action.withdraws() {
+                    lacking_members::note(self.app, executed.sequence).await;
+                }
+                Ok(Ok(executed))
+            }
             Err(ExecuteError::Rejected(it)) if it.kind != RejectionKind::Unauthenticated => {
                 Ok(Err(it))
             }

@@ -26,6 +26,7 @@ use crate::request::credential::{
     secret_of_session,
 };
 use crate::request::job;
+use crate::request::lacking_members;
 use crate::request::reading::only_reads;
 
 /// For a token that may publish but not read: cargo shows this when it asks for `config.json`.
@@ -186,7 +187,12 @@ impl Caller {
     /// Sends a request to the leader, and waits for its outcome.
     async fn submit(&self, request: Request) -> Result<CommandOutcome, ApiError> {
         let deadline = Instant::now() + self.app.settings.publish_deadline;
-        Ok(self.app.cluster.execute(request, deadline).await?)
+        let restricts = request.command.can_restrict_reads();
+        let outcome = self.app.cluster.execute(request, deadline).await?;
+        if restricts {
+            lacking_members::note(&self.app, outcome.sequence).await;
+        }
+        Ok(outcome)
     }
 
     /// Returns a request that executes `command` for the caller. It has the ID of the client's request, so all others need [`Request::new`].

@@ -28,6 +28,10 @@ pub const SIGNING_IN: Cookie =
 pub const LACKS_GROUPS: Cookie =
     Cookie { secure: "__Host-lacks-groups", plain: "cratekeeper-lacks-groups" };
 
+/// Passes the members that lack a change from a form to the next page.
+pub(super) const LACKING_MEMBERS: Cookie =
+    Cookie { secure: "__Host-lacking-members", plain: "cratekeeper-lacking-members" };
+
 /// Lets the browser read documentation on its own host. Newer browsers do not let scripts set a cookie with this prefix.
 const DOCS: &str = "__Http-docs";
 
