@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use cratekeeper_tests::{Cli, Cluster, Package, S3Server, Scratch, Setup, wait_until};
+use cratekeeper_tests::{Cli, Cluster, Package, S3Server, Scratch, Setup, frame, wait_until};
 use insta::assert_snapshot;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::operator_mistakes::wait_reason;
 
@@ -34,15 +34,23 @@ fn lose(cluster: &Cluster, store: &Path) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refill_of_a_bucket_names_what_was_published_later() {
+    const OLD_INDEX: &str = "sparse+https://old.example/";
     let scratch = Scratch::new();
     let (s3, backup) = (S3Server::in_dialect(&scratch, &[]).await, scratch.path().join("backup"));
-    let setup = Setup::nodes(1).store(s3.store()).set("cache.bytes_max", 0);
+    let setup = Setup::nodes(1)
+        .store(s3.store())
+        .set("cache.bytes_max", 0)
+        .set("registry.allowed_registries", toml::Value::Array(Vec::new()));
     let cluster = setup.start_in(scratch).await;
     let admin = cluster.admin();
-    let [saved, later] = ["saved", "later"].map(|name| Package::new(name, "1.0.0"));
+    let saved = Package::new("saved", "1.0.0");
     admin.publish(&saved).await.expect_ok("a crate");
     cluster.cli("backup create --bucket-packages --to").arg(&backup).ok().await;
-    admin.publish(&later).await.expect_ok("a crate");
+
+    let later = Package::new("later", "1.0.0").depends_on("saved", "1", OLD_INDEX);
+    let import = json!({"published_at": "2020-01-01T00:00:00Z", "index_urls": [OLD_INDEX]});
+    let metadata = json!({"name": "later", "vers": "1.0.0", "import": import}).to_string();
+    admin.publish_frame(frame(metadata.as_bytes(), &later.tarball())).await.expect_ok("an import");
 
     lose(&cluster, &s3.data());
     let reports = async |text: &str| admin.cluster().await["findings"].to_string().contains(text);
@@ -63,7 +71,7 @@ async fn a_refill_of_a_bucket_names_what_was_published_later() {
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join("new.crate"), Package::new("later", "2.0.0").tarball()).unwrap();
     let changed = later.tar().file("later-1.0.0/extra.txt", b"extra").tarball();
-    fs::write(folder.join("later.crate"), changed).unwrap();
+    fs::write(folder.join("rebuilt.crate"), changed).unwrap();
     assert!(repair().fails().await.contains("cannot use 1 file"));
 
     fs::write(folder.join("later.crate"), later.tarball()).unwrap();

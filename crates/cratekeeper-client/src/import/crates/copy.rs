@@ -345,7 +345,7 @@ pub(super) async fn upload(
 }
 
 /// Returns the index URLs under which the manifest names the old registry. People may have used several.
-pub(super) fn index_urls(
+fn index_urls(
     old: &OldRegistry,
     catalog: &Catalog,
     tarball: &[u8],

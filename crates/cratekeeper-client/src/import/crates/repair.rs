@@ -1,15 +1,18 @@
 //! `import --repair`: uploads published versions again, so that the registry stores the tarballs that it has lost.
 //! It adds no versions, because cargo's cache and `target/package` also contain foreign and unpublished ones.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Context, ensure};
 use cratekeeper_base::now_ms;
-use cratekeeper_domain::Timestamp;
 use cratekeeper_domain::words::{counted, grouped};
+use cratekeeper_domain::{Listing, Timestamp, UpstreamLine};
 use serde_json::json;
 
-use super::copy::{index_urls, upload};
+use super::copy::upload;
 use super::here::Here;
 use super::old::{Catalog, OldRegistry, ReadFailures};
+use super::tarball::read_manifest;
 use crate::client::Api;
 use crate::import::faults::unreadable;
 use crate::import::print_some;
@@ -42,10 +45,13 @@ pub(super) async fn repair(
             };
             let what = format!("{} {}", krate.name, version.version);
             if line.checksum != version.checksum {
-                report.problems.push(format!(
-                    "{what}: this is not the published file, whose checksum is {}",
-                    line.checksum
-                ));
+                // A folder can have both the published file and another build of its version.
+                if krate.versions.iter().all(|it| it.checksum != line.checksum) {
+                    report.problems.push(format!(
+                        "{what}: this is not the published file, whose checksum is {}",
+                        line.checksum
+                    ));
+                }
                 continue;
             }
 
@@ -57,7 +63,7 @@ pub(super) async fn repair(
                         "vers": version.version.to_string(),
                         "import": {
                             "published_at": Timestamp(now_ms()),
-                            "index_urls": index_urls(old, catalog, &tarball, version),
+                            "index_urls": own_index_urls(&tarball, line),
                         },
                     });
                     let sent = upload(api, &metadata, tarball).await;
@@ -74,6 +80,15 @@ pub(super) async fn repair(
     }
     progress.finish_and_clear();
     Ok(report)
+}
+
+/// Returns the index URLs in the manifest, except those that the index lists as other registries. An imported version still names its old
+/// registry, which `registry.allowed_registries` would reject.
+fn own_index_urls(tarball: &[u8], line: &UpstreamLine) -> BTreeSet<String> {
+    let listed = Listing::read(line, &[]).map(|it| it.dependencies).unwrap_or_default();
+    let others = BTreeSet::from_iter(listed.into_iter().filter_map(|it| it.registry));
+    let named = read_manifest(tarball).map(|it| it.dependencies).unwrap_or_default();
+    named.into_iter().map(|it| it.index_url).filter(|url| !others.contains(url)).collect()
 }
 
 impl RepairReport {
