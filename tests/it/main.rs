@@ -128,3 +128,4 @@ mod upstream_networks;
 mod verify;
 mod webhooks;
 mod weeks;
+mod without_quorum;

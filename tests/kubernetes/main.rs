@@ -10,5 +10,6 @@ mod install;
 mod machines;
 mod members;
 mod options;
+mod outages;
 mod recall;
 mod updates;

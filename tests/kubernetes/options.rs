@@ -137,7 +137,7 @@ extraVolumeMounts: [{name: advisories, mountPath: /advisories}]
 networkPolicy: {egress: [{ports: [{port: 80}, {port: 3900}]}]}
 ";
 
-async fn publish_public_crates() {
+pub(crate) async fn publish_public_crates() {
     let state = std::env::var("CLUSTER_STATE").expect("the cluster runs");
     let token = fs::read_to_string(format!("{state}/images/admin-token"))
         .expect("the registry has started");

@@ -82,6 +82,19 @@ impl Cargo {
         self
     }
 
+    /// Also fetches public crates, from the mirror `crates-io` of the registry at `url`.
+    #[must_use]
+    pub fn with_mirror(self, url: &str, token: &str) -> Cargo {
+        let file = self.home().join("config.toml");
+        let config = fs::read_to_string(&file).expect("cargo is configured");
+        let text = format!(
+            "{config}[source.crates-io]\nreplace-with = \"mirror\"\n\
+             [registries.mirror]\nindex = \"sparse+{url}/upstream/crates-io/index/\"\n"
+        );
+        write(&file, &text);
+        self.with_variables([("CARGO_REGISTRIES_MIRROR_TOKEN", token.to_owned())])
+    }
+
     pub fn keep_token(&self, token: &str) {
         let text = format!("[registries.mine]\ntoken = \"{token}\"\n");
         fs::write(self.root.join("home/credentials.toml"), text).expect("it is writable");

@@ -118,7 +118,7 @@ webhooks:
 YAML
 }
 
-# Port 3901 leads to the same buckets, so that a scenario can block them for itself.
+# Ports 3901 and 3902 lead to the same buckets, so that two scenarios can each block their own.
 start_buckets() {
     cat >"$GARAGE_CONFIG_FILE" <<TOML
 metadata_dir = "$state/garage/meta"
@@ -139,5 +139,5 @@ TOML
     garage layout assign --zone office --capacity 10G "$(garage node id --quiet | cut -d @ -f 1)" 2>&1
     garage layout apply --version 1 2>&1
     wait_for "the key of the buckets" garage key import --yes "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY"
-    iptables --table nat --append PREROUTING --destination $office --protocol tcp --dport 3901 --jump REDIRECT --to-ports 3900
+    iptables --table nat --append PREROUTING --destination $office --protocol tcp --dport 3901:3902 --jump REDIRECT --to-ports 3900
 }

@@ -1,0 +1,116 @@
+//! A node that reaches the blob storage, but not the working quorum, stops serving.
+
+use std::time::Instant;
+
+use cratekeeper_tests::lab::{Cut, bridge};
+use cratekeeper_tests::{Cli, Cluster, NO_TOKEN, Setup, figure, wait_until, within};
+use serde_json::json;
+
+use super::{
+    INDEX_FILE, STOPS_WITHIN, assert_keeps_refusing, kill_others, prepare, read, restart, setup,
+};
+use crate::operator_mistakes::{publish, wait_reason};
+
+async fn start(nodes: Setup, leader: usize) -> Option<Cluster> {
+    let cluster = nodes.in_networks(bridge()?).start().await;
+    prepare(&cluster, leader).await;
+    Some(cluster)
+}
+
+/// Separates the first node from its peers, and waits until it stops serving. The others change nothing in that time.
+async fn cut_off(cluster: &Cluster) -> Cut {
+    let network = |place: usize| cluster.nodes[place].network();
+    let cut = Cut::between(&[network(0)], &[network(1), network(2)]);
+    let began = Instant::now();
+
+    wait_reason(cluster, 0, &["cut off"]).await;
+    let took = began.elapsed();
+    read(cluster).await.expect_status(503);
+    figure("a node that is cut off stops serving after, ms", took.as_millis());
+    assert!(took <= within(STOPS_WITHIN), "the node has served for {took:?}");
+    cut
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_stops_serving_until_the_network_heals() {
+    let Some(mut cluster) = start(setup(3), 0).await else { return };
+    let request = json!({"name": "leaked", "scopes": ["read"]});
+    let (id, token) = cluster.admin().create_token("admin", &request).await;
+    let leaked = cluster.nodes[0].client(&token);
+    leaked.get(INDEX_FILE).await.expect_ok("a read before the revocation");
+
+    let cut = cut_off(&cluster).await;
+    cluster.admin_at(1).delete(&format!("/api/v1/tokens/{id}")).await.expect_success();
+    leaked.get(INDEX_FILE).await.expect_status(503);
+
+    drop(cut);
+    wait_until("the node knows the revocation", async || {
+        let answer = leaked.get(INDEX_FILE).await;
+        assert!([401, 403, 503].contains(&answer.status), "{}", answer.text());
+        answer.status != 503
+    })
+    .await;
+    cluster.nodes[0].wait_ready().await;
+    read(&cluster).await.expect_ok("a read after the network has healed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn public_reads_stop_also_without_the_setting() {
+    let Some(mut cluster) = start(Setup::nodes(3).quick_elections(), 1).await else { return };
+    let anonymous = cluster.nodes[0].client(NO_TOKEN);
+
+    let cut = cut_off(&cluster).await;
+    publish(&cluster, 1, "later", "1.0.0").await;
+    anonymous.get("/index/la/te/later").await.expect_status(503);
+    anonymous.download("later", "1.0.0").await.expect_status(503);
+
+    drop(cut);
+    cluster.nodes[0].wait_ready().await;
+    assert_eq!(anonymous.index_lines("later").await.len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_stays_cut_off_after_a_restart() {
+    for leader in [1, 0] {
+        let Some(mut cluster) = start(setup(3), leader).await else { return };
+        let cut = cut_off(&cluster).await;
+        assert_keeps_refusing(&cluster).await;
+
+        restart(&mut cluster.nodes[0]).await;
+        assert_keeps_refusing(&cluster).await;
+
+        drop(cut);
+        cluster.nodes[0].wait_ready().await;
+        read(&cluster).await.expect_ok("a read after the network has healed");
+    }
+}
+
+/// After the removal, no member is missing, so the quorum record no longer changes.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_stays_cut_off_after_its_removal() {
+    let Some(mut cluster) = start(setup(3), 1).await else { return };
+    let _cut = cut_off(&cluster).await;
+
+    Cli::new("cluster remove node-1")
+        .login(&cluster.nodes[1].url(), &cluster.admin_token)
+        .ok()
+        .await;
+    assert_keeps_refusing(&cluster).await;
+
+    restart(&mut cluster.nodes[0]).await;
+    assert_keeps_refusing(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_missed_changes_stays_cut_off_when_the_others_die() {
+    let Some(mut cluster) = start(setup(3), 1).await else { return };
+    let _cut = cut_off(&cluster).await;
+    publish(&cluster, 1, "kept", "1.1.0").await;
+    assert_keeps_refusing(&cluster).await;
+
+    kill_others(&mut cluster);
+    assert_keeps_refusing(&cluster).await;
+
+    restart(&mut cluster.nodes[0]).await;
+    assert_keeps_refusing(&cluster).await;
+}
