@@ -95,6 +95,11 @@ impl IndexReader {
         krate: &UpstreamCrateId,
         last: Option<CheckedFile>,
     ) -> Result<CheckedFile, MirrorFailure> {
+        // No answer could be recorded, so every client would wait for the same file again.
+        if self.cluster.reads_without_quorum_left().is_some() {
+            return Err(MirrorFailure::here(&NO_MAJORITY, krate.lower_name(), krate.upstream()));
+        }
+
         let recorded = self.recorded(krate).await?;
         if self.names == Names::Hidden {
             self.ask(krate, "config.json", None).await?;

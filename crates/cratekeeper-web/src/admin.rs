@@ -16,6 +16,7 @@ use axum::body::Body;
 use cratekeeper_domain::{Role, Scope};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::Caller;
+use cratekeeper_http::request::contact::check_administration;
 
 use super::form::Form;
 use super::visit::Visit;
@@ -24,6 +25,7 @@ use super::visit::Visit;
 pub(super) fn administrator(visit: &Visit) -> Result<&Caller, ApiError> {
     let visitor = visit.caller()?;
     check(visitor)?;
+    check_administration(&visit.app)?;
     Ok(visitor)
 }
 

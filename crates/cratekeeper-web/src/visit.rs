@@ -6,6 +6,7 @@ use axum::body::Body;
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
 use cratekeeper_domain::{Format, RequestId, Scope, Visibility};
+use cratekeeper_http::api::cluster::verdict::outage_notice;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::{Caller, unconfirmed, visibility_for};
 use cratekeeper_http::request::cookies;
@@ -48,6 +49,8 @@ pub(crate) struct Visit {
     pub(crate) lacks_groups: bool,
     /// Only for administrators.
     cluster: Option<ClusterState>,
+    /// The banner of all pages.
+    warning: Option<String>,
     public_formats: Vec<Format>,
     here: String,
     search: String,
@@ -87,6 +90,7 @@ impl Visit {
                 lacks_groups: cookies::LACKS_GROUPS
                     .read(&parts.headers, &app.settings.public_url)
                     .is_some(),
+                warning: warning(app),
                 public_formats: app.public_formats(),
                 here: path_and_query.map_or_else(|| "/".to_owned(), ToString::to_string),
                 search: parameter(parts.uri.query(), "q").unwrap_or_default(),
@@ -189,9 +193,7 @@ impl Visit {
             has_mirrors: self.has_mirrors(),
             here: &self.here,
             search: &self.search,
-            warning: (!self.app.cluster.knows_tokens_now())
-                .then_some(NO_MAJORITY)
-                .or_else(|| self.lacking_warning()),
+            warning: self.warning.as_deref().or_else(|| self.lacking_warning()),
             cluster: self.cluster.as_ref(),
             now_ms: self.now_ms,
         }
@@ -333,6 +335,14 @@ impl Visit {
             return Ok(());
         }
         self.caller()?.may_read()
+    }
+}
+
+fn warning(app: &App) -> Option<String> {
+    match outage_notice(app) {
+        Some(notice) if app.cluster.is_cut_off() => Some(notice),
+        Some(notice) => Some(format!("{NO_MAJORITY} {notice}")),
+        None => (!app.cluster.knows_tokens_now()).then(|| NO_MAJORITY.to_owned()),
     }
 }
 

@@ -56,7 +56,7 @@ impl DownloadedBy {
         self.note_level(cluster);
 
         // Before a node belongs to a cluster, its store may be that of another one.
-        while !cluster.has_quorum() {
+        while !cluster.has_quorum() && cluster.reads_without_quorum_left().is_none() {
             sleep(CHECK_INTERVAL).await;
         }
         loop {

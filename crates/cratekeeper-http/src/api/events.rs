@@ -21,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 use crate::error::ApiError;
 use crate::limits::{EVENT_STREAM_BATCH, EVENT_STREAM_RECHECK, EVENT_STREAMS_MAX};
 use crate::request::caller::Caller;
+use crate::request::contact::serves_without_quorum;
 use crate::request::extractors::Admin;
 use crate::request::query::{ListQuery, limit, number};
 
@@ -180,7 +181,7 @@ impl Following {
     /// Checks the account as it is now, not as it was when the stream was opened.
     async fn still_allowed(&mut self) -> Option<()> {
         let account = self.app.cluster.account(&self.caller.account.login).ok()??;
-        if !self.app.cluster.knows_tokens_now() {
+        if !self.app.cluster.knows_tokens_now() || serves_without_quorum(&self.app) {
             return None;
         }
         self.caller.refresh(account);

@@ -25,7 +25,7 @@ use crate::error::{ApiError, not_modified};
 use crate::limits::DOCUMENTS_RENDERED_MAX;
 use crate::request::downloader::{count_download, note_download};
 use crate::request::lookup::public_names::served;
-use crate::request::lookup::{catch_up, no_package, packages, read_access};
+use crate::request::lookup::{catch_up, no_package, packages, read_access, try_catch_up};
 use crate::response::caching::{ExactBytes, depends_on_host, revalidated};
 use crate::response::compressed::{Encoding, compressed_once};
 use crate::response::file::{Content, FileResponse};
@@ -128,7 +128,12 @@ async fn find(
     if let Some(found) = find_here().await? {
         return Ok(found);
     }
-    catch_up(&request.app).await?;
+    if known.is_some() {
+        // The client has seen more than this node has.
+        catch_up(&request.app).await?;
+    } else {
+        try_catch_up(&request.app).await?;
+    }
     // The package may have become hidden during the wait.
     let visibility = request.reader()?;
     // If the package is still older, the client's ETag is from another history.
@@ -281,7 +286,7 @@ pub(crate) async fn find_file(
     if let Some(found) = find()? {
         return Ok(found);
     }
-    catch_up(&request.app).await?;
+    try_catch_up(&request.app).await?;
     find()?.ok_or_else(|| {
         let what = id.in_words().replacen("the ", "", 1);
         // The same for a hidden package.

@@ -27,11 +27,11 @@ use super::public::{self, Subject};
 use super::request::PackageRequest;
 use super::upload;
 use crate::api::package::owners::{add_owners, remove_owners};
-use crate::error::ApiError;
+use crate::error::{ApiError, not_modified};
 use crate::limits::GEMS_PER_REQUEST_MAX;
 use crate::request::body::IncomingBody;
 use crate::request::credential::sent_secret;
-use crate::request::lookup::{catch_up, package_parts, packages, read_access};
+use crate::request::lookup::{package_parts, packages, read_access, try_catch_up};
 use crate::request::query::parameter;
 use crate::response::etag;
 use crate::response::protocol::is_list_of_gems;
@@ -115,12 +115,14 @@ enum IndexFile {
 }
 
 /// Answers with a file of the index. Old releases of Bundler require that its ETag is its MD5, which says nothing about its age. So if the client knows
-/// another file, this node first catches up with the others.
+/// another file, this node first catches up with the others. Without a quorum, the client keeps its file, which may be the newer one.
 async fn index_file(request: &PackageRequest, wanted: IndexFile) -> Result<Response, ApiError> {
     let mut found = render(request, &wanted).await?;
     let is_known = etag::matches(&request.headers, &found.etag);
     if request.headers.contains_key(IF_NONE_MATCH) && !is_known {
-        catch_up(&request.app).await?;
+        if !try_catch_up(&request.app).await? {
+            return Ok(not_modified());
+        }
         found = render(request, &wanted).await?;
     }
     let access = match &wanted {

@@ -27,7 +27,7 @@ use crate::limits::PACKAGE_UPLOAD_TIME_MAX;
 use crate::request::body::IncomingBody;
 use crate::request::caller::visibility_for;
 use crate::request::lookup::plain::{has_lost_its_folders, is_in_folder, stored_file};
-use crate::request::lookup::{catch_up, read_access, visible_parts};
+use crate::request::lookup::{read_access, try_catch_up, visible_parts};
 use crate::response::attachment::{BINARY, make_attachment};
 use crate::uploads::StreamedFile;
 
@@ -96,7 +96,7 @@ async fn reading_for_download(
     let mut reading = find()?;
     // Redirects and lists are not stored, and must also work without a quorum.
     if reading.is_none() && usual.version != LATEST && inner.name != CHECKSUMS {
-        catch_up(app).await?;
+        try_catch_up(app).await?;
         reading = find()?;
     }
     Ok(reading.unwrap_or(usual))
@@ -137,7 +137,7 @@ async fn list_checksums(request: &PackageRequest, wanted: &OwnPath) -> Result<Re
     };
     let mut package = find()?;
     if package.is_none() {
-        catch_up(app).await?;
+        try_catch_up(app).await?;
         package = find()?;
     }
 

@@ -14,6 +14,7 @@ use cratekeeper_services::app::App;
 
 use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
+use crate::request::contact::serves_without_quorum;
 
 /// An index file, and where it comes from.
 pub(super) struct FoundFile {
@@ -212,6 +213,10 @@ async fn newer_file(
     let found = index_file(app, mirror, caller, krate, None, |_| true).await?;
     if found.from == Origin::Stale && !found.file.tarballs.contains_key(version) {
         let wanted = format!("{} {version}", krate.lower_name());
+        if serves_without_quorum(app) {
+            let why = "this registry has no quorum, so it cannot record new versions";
+            return Err(MirrorFailure::here(&why, &wanted, krate.upstream()).into());
+        }
         return Err(MirrorFailure::late(&wanted, krate.upstream()).into());
     }
     Ok(found.file)

@@ -18,6 +18,7 @@ use tokio::time::Instant;
 use crate::error::ApiError;
 use crate::limits::TOKEN_CONFIRMATION_TIME_MAX;
 use crate::request::authorization::{secret_in, token_in};
+use crate::request::contact::serves_without_quorum;
 use crate::request::cookies;
 use crate::request::docs_cookie::DocsCookie;
 use crate::request::job::session_of;
@@ -92,7 +93,8 @@ pub(super) async fn find_reader(
         sent.iter().map(|cookie| cookie.verify(app)).filter_map(Result::transpose).collect()
     };
     let mut found = known()?;
-    if found.is_empty() {
+    // Without a quorum, a restarted node cannot get the old key, so the reader needs a new cookie.
+    if found.is_empty() && !serves_without_quorum(app) {
         // Another node may have just issued it, perhaps with the key of a new leader.
         catch_up(app).await?;
         found = known()?;

@@ -10,6 +10,7 @@ use http::request::Parts;
 
 use crate::error::ApiError;
 use crate::request::caller::Caller;
+use crate::request::contact::check_administration;
 
 /// A caller that may read. Depending on the configuration, this is every client, or only one with a token that has the scope `read`.
 pub struct Reader;
@@ -89,6 +90,7 @@ impl FromRequestParts<Arc<App>> for Admin {
     async fn from_request_parts(parts: &mut Parts, app: &Arc<App>) -> Result<Admin, ApiError> {
         let caller = Caller::identify(parts, app).await?;
         caller.require(Scope::Admin, None)?;
+        check_administration(app)?;
         Ok(Admin(caller))
     }
 }

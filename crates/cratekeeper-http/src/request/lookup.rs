@@ -18,6 +18,7 @@ use cratekeeper_services::app::{App, ReadAccess};
 use tokio::time::Instant;
 
 use crate::error::ApiError;
+use crate::request::contact::serves_without_quorum;
 use crate::request::read_blocking::{not_prepared, read_blocking};
 
 /// Returns a package of any format, which takes as long as it has files.
@@ -96,6 +97,18 @@ pub fn as_published(app: &App, id: PackageId) -> Result<PackageId, ReadError> {
 pub async fn catch_up(app: &App) -> Result<(), ApiError> {
     let deadline = Instant::now() + app.settings.request_timeout;
     Ok(app.cluster.barrier(deadline).await?)
+}
+
+/// Like [`catch_up`], but returns false if this node serves without a quorum. Builds ask for much that does not exist, and fail at any other
+/// answer than 404.
+pub(crate) async fn try_catch_up(app: &App) -> Result<bool, ApiError> {
+    if serves_without_quorum(app) {
+        return Ok(false);
+    }
+    match catch_up(app).await {
+        Err(_) if serves_without_quorum(app) => Ok(false),
+        result => result.map(|()| true),
+    }
 }
 
 /// Returns who may read a package. Caches may only share what is public.

@@ -50,7 +50,8 @@ pub async fn examine(app: &App) -> Result<(ClusterStatus, HealthReport), ReadErr
     for member in &mut status.members {
         member.leader = false;
     }
-    let mut verdict = without_majority(app.cluster.missing_voters(), builds_without_majority(app));
+    let builds = outage_notice(app).unwrap_or_else(|| builds_without_majority(app).to_owned());
+    let mut verdict = without_majority(app.cluster.missing_voters(), &builds);
     let own = status.members.iter().find(|it| it.this_node && it.disk >= DiskCondition::Full);
     if let Some(own) = own {
         let waits = format!("{} is waiting for its disk.", own.name);
@@ -58,6 +59,19 @@ pub async fn examine(app: &App) -> Result<(ClusterStatus, HealthReport), ReadErr
         verdict.findings = vec![disk_problem(own).unwrap_or(waits), advice.to_owned()];
     }
     Ok((status, verdict))
+}
+
+/// Returns what happens to builds if this node is cut off, or serves without a quorum.
+pub fn outage_notice(app: &App) -> Option<String> {
+    if app.cluster.is_cut_off() {
+        return Some("Builds fail on this node, because it is cut off: the blob storage indicates that the registry has continued without it.".to_owned());
+    }
+    let left = match app.cluster.reads_without_quorum_left()?.as_secs() {
+        seconds @ ..60 => format!("{seconds} s"),
+        seconds @ 60..3600 => format!("{} min", seconds / 60),
+        seconds => format!("{} h {} min", seconds / 3600, seconds / 60 % 60),
+    };
+    Some(format!("Builds still work for another {left}, with versions that were used here before."))
 }
 
 fn builds_without_majority(app: &App) -> &'static str {

@@ -20,7 +20,7 @@ use super::{TEXT, with_checksum};
 use crate::error::{ApiError, not_modified};
 use crate::files::documents::Document;
 use crate::files::request::PackageRequest;
-use crate::request::lookup::{catch_up, packages};
+use crate::request::lookup::{packages, try_catch_up};
 use crate::request::read_blocking::read_blocking;
 use crate::response::caching::revalidated;
 use crate::response::compressed::{Encoding, compressed_once};
@@ -55,7 +55,9 @@ pub(super) async fn answer(
     let mut list = current(request, mirror).await?;
     let is_known = |list: &List| etag::matches(&request.headers, &list.document.etag);
     if request.headers.contains_key(IF_NONE_MATCH) && !is_known(&list) {
-        catch_up(&request.app).await?;
+        if !try_catch_up(&request.app).await? {
+            return Ok(not_modified());
+        }
         list = current(request, mirror).await?;
     }
     let mut response = if is_known(&list) { not_modified() } else { send(request, &list).await? };

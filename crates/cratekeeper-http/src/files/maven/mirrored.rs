@@ -12,6 +12,7 @@ use super::elsewhere::{has_own_artifacts, means_artifact};
 use crate::error::ApiError;
 use crate::files::public::{self, Subject};
 use crate::files::request::PackageRequest;
+use crate::request::contact::serves_without_quorum;
 use crate::request::lookup::public_packages::seems_public;
 
 /// Returns `None` if the path is not that of a public artifact or group, or if there is no upstream.
@@ -51,8 +52,12 @@ async fn list(
         return Ok(None);
     };
     // The mirror only confirms that the artifact is public. Someone may just have claimed the group through another node.
-    if matches!(mirror.documents.stored_versions(&id).await, Ok(None)) {
-        pass_barrier(&app.cluster, &id).await?;
+    // Without a quorum, our own lists must still work, and the mirror sends no new name to its upstream.
+    if matches!(mirror.documents.stored_versions(&id).await, Ok(None))
+        && let Err(failure) = pass_barrier(&app.cluster, &id).await
+        && !serves_without_quorum(app)
+    {
+        return Err(failure.into());
     }
     if !means_artifact(app, path, &parsed.package)? {
         return Ok(None);

@@ -4,7 +4,7 @@ use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{ImageName, Visibility};
 use cratekeeper_services::app::App;
 
-use super::catch_up;
+use super::try_catch_up;
 use crate::error::ApiError;
 
 /// Finds something in an image that the client can see. If it is missing here, this node may lag behind a push. So it first catches up, because
@@ -18,7 +18,7 @@ pub(crate) async fn find_in<T>(
     if let Some(found) = find_now(app, visibility, image, &find)? {
         return Ok(Some(found));
     }
-    catch_up(app).await?;
+    try_catch_up(app).await?;
     Ok(find_now(app, visibility, image, find)?)
 }
 

@@ -88,10 +88,7 @@ impl Checker {
             },
             Question::IfChanged | Question::Whole => self.records.get(id).await?,
         };
-        match known {
-            Some(_) => must_be_public(&self.cluster, id)?,
-            None => confirm_public(&self.cluster, id).await?,
-        }
+        self.check_name(id, known.as_deref()).await?;
         let last = known.as_ref().map(|record| &record.answers);
         let etag = last
             .filter(|_| question == Question::IfChanged)
@@ -104,6 +101,20 @@ impl Checker {
             known = self.records.in_memory(id).or(known);
         }
         self.apply(id, answer, known).await
+    }
+
+    /// Fails unless the upstream may see the name. Without a quorum, a package that it lacks must fail like a hidden one, which needs the leader.
+    pub(super) async fn check_name(
+        &self,
+        id: &PublicId,
+        known: Option<&Record>,
+    ) -> Result<(), MirrorFailure> {
+        let lacks_quorum = self.cluster.reads_without_quorum_left().is_some();
+        if known.is_none_or(|record| lacks_quorum && record.document.is_empty()) {
+            confirm_public(&self.cluster, id).await
+        } else {
+            must_be_public(&self.cluster, id)
+        }
     }
 
     /// Like [`Checker::check`] with an ETag, if no one needs the document. Reads it only if something has changed.

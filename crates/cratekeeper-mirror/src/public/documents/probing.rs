@@ -20,7 +20,6 @@ use super::{
 use crate::checks::MISSING_FOR;
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::measures::Origin;
-use crate::public::owner::{confirm_public, must_be_public};
 use crate::public::work::UNPACKING;
 
 /// Time for which a file of a Maven release stays missing after two answers have said so. A release rarely gets more files.
@@ -185,10 +184,7 @@ impl Documents {
         let checker = &self.0.checker;
         let record = checker.records.get(id).await?;
         let known = record.as_ref().map(|it| &*it.document);
-        match known {
-            Some(_) => must_be_public(&checker.cluster, id)?,
-            None => confirm_public(&checker.cluster, id).await?,
-        }
+        checker.check_name(id, record.as_deref()).await?;
         let versions = known.map(|it| &*it.versions);
         let probed = self.0.prober.probe(id, file, versions).await?;
         self.0.silence.end();
