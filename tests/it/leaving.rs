@@ -40,9 +40,9 @@ async fn verbose_probes_show_their_checks_on_one_node() {
         ops.get(path).await.expect_ok(path);
     }
     let version = ops.get("/version").await.expect_ok("version").json();
-    assert_eq!(version["feature_level_max"], 25);
+    assert_eq!(version["feature_level_max"], 26);
     let metrics = ops.get("/metrics").await.text();
-    assert!(metrics.contains("\ncratekeeper_feature_level 25"), "{metrics}");
+    assert!(metrics.contains("\ncratekeeper_feature_level 26"), "{metrics}");
     assert!(metrics.contains("\ncratekeeper_draining 0"), "{metrics}");
 }
 

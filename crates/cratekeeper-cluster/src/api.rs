@@ -27,7 +27,7 @@ pub type CheckFuture<'a> = BoxFuture<'a, Result<(), StoreProblem>>;
 /// Called with the expected owner of the tarball store.
 pub type StoreCheck = Arc<dyn Fn(StoreOwner) -> CheckFuture<'static> + Send + Sync>;
 
-/// Ownership of the tarball store. Each method gets the expected owner.
+/// Ownership of the tarball store. Each check gets the expected owner.
 pub trait StoreOwnership: Send + Sync {
     /// Called before founding. Claims the store for the cluster, or returns why it cannot.
     fn claim(&self, owner: StoreOwner) -> CheckFuture<'_>;
@@ -37,6 +37,9 @@ pub trait StoreOwnership: Send + Sync {
 
     /// Called when a node starts again with its volume. Checks that no other history has taken over the store.
     fn confirm(&self, owner: StoreOwner) -> CheckFuture<'_>;
+
+    /// Called while no leader confirms the node. Returns who has claimed the store, or fails within seconds.
+    fn holder(&self) -> RecordFuture<Option<StoreOwner>>;
 
     /// Called while the node runs. With a reason, the node must store no tarballs until this is called again without one.
     fn restrict(&self, reason: Option<String>);
@@ -137,7 +140,7 @@ pub struct NodeOptions {
     pub tls: Option<PeerTls>,
     pub start: Start,
     pub tarball_store: Arc<dyn StoreOwnership>,
-    /// Where this node records its progress, to recognize an older copy of its data directory.
+    /// Where this node records its progress, to recognize an older copy of its data directory. The quorum record is there, too.
     pub records: Records,
     /// History of a backup, with which a new cluster begins. `None` means an empty history.
     pub restore: Option<Restore>,
@@ -147,6 +150,8 @@ pub struct NodeOptions {
     pub raft: RaftOptions,
     /// After this time without contact with a quorum, a node no longer knows which tokens are valid; see `Cluster::knows_tokens`.
     pub token_trust: Duration,
+    /// For this time after its last confirmation, a node serves reads and accepts tokens while no quorum exists. Zero turns that off.
+    pub reads_without_quorum: Duration,
     /// How long a delay can extend the wait for a token or a barrier; see `Cluster::delay`.
     pub request_timeout: Duration,
     /// True if reads need a token. Then a node that does not know which tokens are valid is not ready.
@@ -568,6 +573,9 @@ pub struct MemberStatus {
     pub feature_level_max: Option<u32>,
     /// Free space on the disk of the data directory. `None` if unknown, for example because the node runs an older release.
     pub free_disk_bytes: Option<u64>,
+    /// Crate versions that the node has prefetched, and those that it lacks. `None` if it does not prefetch.
+    pub cached_crates: Option<u64>,
+    pub missing_crates: Option<u64>,
     /// `Working` if unknown.
     pub disk: crate::disk_condition::DiskCondition,
     pub diagnosis: crate::condition::Diagnosis,

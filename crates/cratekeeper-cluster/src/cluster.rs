@@ -29,7 +29,7 @@ use tokio::time::Instant;
 
 use crate::api::{
     CommandOutcome, Delay, DryRunEvents, ExecuteError, Failure, MembershipError, NodeOptions,
-    ReadError, Readiness, RebuildOutcome, Request, StartError,
+    ReadError, Readiness, RebuildOutcome, Request, StartError, StoreOwner,
 };
 use crate::node::gauges::Gauges;
 use crate::node::{Node, storage};
@@ -104,6 +104,22 @@ impl Cluster {
         self.node.health().has_quorum()
     }
 
+    /// How much longer this node may serve reads without a quorum. `None` unless it does so now.
+    pub fn reads_without_quorum_left(&self) -> Option<Duration> {
+        self.node.reads_without_quorum_left()
+    }
+
+    /// Whether blob storage has shown that the registry continues without this node. Reads then fail until a leader confirms it.
+    pub fn is_cut_off(&self) -> bool {
+        self.node.cut_off().is_some()
+    }
+
+    /// Returns whether `holder` is this cluster with its current history. Another registry with the same ID may have claimed an emptied store.
+    /// The provisional claim of a refill does not count.
+    pub fn is_own_claim(&self, holder: &StoreOwner) -> Result<bool, ReadError> {
+        self.node.is_own_claim(holder)
+    }
+
     /// Whether the disk has enough free space. Without it, a node accepts no changes, and no uploads that belong to a change.
     pub fn has_room(&self) -> bool {
         self.node.health().has_room()
@@ -140,7 +156,7 @@ impl Cluster {
     }
 
     /// The time by which this node decides, in milliseconds since the Unix epoch. It is that of a quorum, unless this node has had no
-    /// leader for a minute.
+    /// leader for a minute, and may not serve reads without one.
     pub fn time_ms(&self) -> u64 {
         self.node.state().clock.now_ms()
     }

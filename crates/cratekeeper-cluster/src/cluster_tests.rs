@@ -23,8 +23,8 @@ use tokio::time::Instant;
 use crate::store::{Database, Family, StagedWrites};
 use crate::{
     CheckFuture, Cluster, ExecuteError, MembershipError, NodeOptions, PeerTls, RaftOptions,
-    ReadError, Request, Start, StartError, StoreOwner, StoreOwnership, StoreProblem, UpstreamFile,
-    rebuild,
+    ReadError, RecordFuture, Request, Start, StartError, StoreOwner, StoreOwnership, StoreProblem,
+    UpstreamFile, rebuild,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -126,6 +126,7 @@ impl Place {
             },
             disk_reserve_bytes: 0,
             token_trust: Duration::from_secs(3),
+            reads_without_quorum: Duration::ZERO,
             request_timeout: Duration::from_secs(25),
             reads_need_tokens: false,
             folded_crates_max: 100,
@@ -152,6 +153,10 @@ impl Place {
 struct NoStore;
 
 impl StoreOwnership for NoStore {
+    fn holder(&self) -> RecordFuture<Option<StoreOwner>> {
+        Box::pin(async { Err("this test has no blob storage".to_owned()) })
+    }
+
     fn claim(&self, _: StoreOwner) -> CheckFuture<'_> {
         Box::pin(async { Ok(()) })
     }
@@ -315,6 +320,10 @@ struct LateStore {
 }
 
 impl StoreOwnership for LateStore {
+    fn holder(&self) -> RecordFuture<Option<StoreOwner>> {
+        Box::pin(async { Err("this test has no blob storage".to_owned()) })
+    }
+
     fn claim(&self, _: StoreOwner) -> CheckFuture<'_> {
         assert!(!self.has_a_bug, "a bug");
         let answers = self.answers.load(Ordering::Relaxed);

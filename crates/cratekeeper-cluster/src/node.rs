@@ -3,6 +3,8 @@
 pub(crate) mod admit;
 pub(crate) mod attended_log;
 pub(crate) mod background;
+mod checked_json;
+mod claim;
 pub(crate) mod clocks;
 mod commit;
 pub(crate) mod corruption;
@@ -48,6 +50,7 @@ pub(crate) mod status;
 pub(crate) mod version_log;
 pub(crate) mod visible;
 pub(crate) mod volume;
+mod without_quorum;
 
 use std::io;
 use std::sync::{Arc, OnceLock, Weak};
@@ -77,6 +80,7 @@ use crate::node::leader::NamedLeader;
 use crate::node::missing_voters::MissingVoters;
 use crate::node::raft_thread::RaftThread;
 use crate::node::removal_notice::Notices;
+use crate::node::without_quorum::WithoutQuorum;
 use crate::node_file::NodeFile;
 use crate::peer::{AppliedReport, Dialer, NewestVote, PeerHost, PeerNetwork, Peers};
 use crate::raft::Raft;
@@ -121,6 +125,7 @@ pub(crate) struct Node {
     leaving_until: Mutex<Option<Instant>>,
     /// Set while this node has no contact with a quorum.
     missing_voters: Mutex<Option<Arc<MissingVoters>>>,
+    without_quorum: Mutex<WithoutQuorum>,
     failure: watch::Sender<Option<Failure>>,
     stopping: CancellationToken,
     thread: RaftThread,

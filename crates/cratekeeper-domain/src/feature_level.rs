@@ -14,7 +14,7 @@ pub struct FeatureLevel {
 }
 
 /// Every level that this release supports, lowest first.
-pub const FEATURE_LEVELS: [FeatureLevel; 25] = [
+pub const FEATURE_LEVELS: [FeatureLevel; 26] = [
     FeatureLevel { level: 1, since: "0.1.0", allows: "what the first release knows" },
     FeatureLevel {
         level: 2,
@@ -131,6 +131,11 @@ pub const FEATURE_LEVELS: [FeatureLevel; 25] = [
         level: 25,
         since: "0.7.0",
         allows: "cookies for documentation that cannot be derived from events; events in the bucket",
+    },
+    FeatureLevel {
+        level: 26,
+        since: "0.7.0",
+        allows: "reads without a quorum; nodes that are cut off stop serving",
     },
 ];
 
@@ -292,6 +297,9 @@ impl Feature {
 
     /// The cookie for documentation needs a proof, so events can be saved in the bucket. An older node accepts the hash that events contain.
     pub const DOCS_PROOF: Feature = Feature::at(25, "saving events in the bucket needs");
+
+    /// The quorum record in blob storage. An older leader writes none, so a partition would look like an outage.
+    pub const QUORUM_RECORD: Feature = Feature::at(26, "reads without a quorum need");
 }
 
 impl Feature {

@@ -14,12 +14,12 @@ use crate::store::queries;
 impl Cluster {
     /// Like [`Cluster::knows_tokens`], but never waits.
     pub fn knows_tokens_now(&self) -> bool {
-        self.node.health().knows_tokens_now()
+        self.node.knows_tokens_now()
     }
 
     /// Whether this node knows which tokens were revoked. It does not know if it had no contact with a quorum for longer than
-    /// `NodeOptions::token_trust`. In that case, this waits for contact until `deadline`. Changes do not need this check, because the
-    /// leader validates their tokens.
+    /// `NodeOptions::token_trust`, unless it serves reads without a quorum. If it does not know, this waits for contact until `deadline`.
+    /// Changes do not need this check, because the leader validates their tokens.
     pub fn knows_tokens(&self, deadline: Instant) -> BoxFuture<'_, bool> {
         self.node.knows_tokens(deadline).boxed()
     }

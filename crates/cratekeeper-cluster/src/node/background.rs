@@ -21,6 +21,7 @@ use crate::node::quorum_contact;
 use crate::node::scrub;
 use crate::node::shared_store;
 use crate::node::version_log;
+use crate::node::without_quorum;
 use crate::raft_types::ServerMetrics;
 
 /// Timeout of one attempt to catch up with the leader.
@@ -35,6 +36,7 @@ const COMPARE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Starts the tasks. The node must have joined its cluster.
 pub(crate) fn start(node: &Arc<Node>) {
+    without_quorum::start(node);
     node.keep_running("catch up", catch_up(node.clone()));
     node.keep_running("confirm", quorum_contact::confirm(node.clone()));
     node.keep_running("watch contact", quorum_contact::watch_lease(node.clone()));
@@ -89,8 +91,8 @@ pub(crate) async fn catch_up(node: Arc<Node>) {
             && node.feature_level().is_ok_and(|level| level > 0)
             && !node.is_leaving()
         {
-            node.health.note_confirmed(asked);
             node.health.note_caught_up();
+            node.note_confirmed(asked);
             node.report();
             warn_of_another_role(&node);
             return;

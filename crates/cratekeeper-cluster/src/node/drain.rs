@@ -54,7 +54,8 @@ impl Node {
                 },
                 None => "no leader is available to report on the other nodes".to_owned(),
             };
-            if deadline <= Instant::now() {
+            // There is no quorum to protect, and builds need this node back soon.
+            if deadline <= Instant::now() || self.reads_without_quorum_left().is_some() {
                 return Err(missing);
             }
             sleep_until(deadline.min(Instant::now() + STATUS_INTERVAL)).await;

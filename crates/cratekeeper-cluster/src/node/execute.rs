@@ -49,7 +49,8 @@ impl Node {
         loop {
             // `NoLeader` tells the client that nothing was written.
             let may_give_up = !may_be_written && self.host.delays.current().is_none();
-            if may_give_up && self.health.is_stranded(deadline).await {
+            if may_give_up && (self.expects_no_leader() || self.health.is_stranded(deadline).await)
+            {
                 return Err(ExecuteError::NoLeader);
             }
 

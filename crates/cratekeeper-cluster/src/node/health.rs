@@ -19,7 +19,7 @@ const LAG_ENTRIES_MAX: u64 = 5_000;
 const READY_AGAIN_LAG_ENTRIES: u64 = 500;
 /// A node hears from a quorum once a second, and after an election.
 const QUORUM_LOST_AFTER: Duration = Duration::from_secs(5);
-/// Elections are much shorter, so a node without a quorum for this long is cut off.
+/// Elections are much shorter, so a node without a quorum for this long expects none soon.
 const STRANDED_AFTER: Duration = Duration::from_secs(10);
 /// A process that was frozen notices within this time that it still belongs to the quorum.
 const STRANDED_RECHECK_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -105,7 +105,7 @@ impl Health {
         lagging
     }
 
-    /// Records that this node has applied everything that was acknowledged before it started.
+    /// Records that this node has applied everything that was acknowledged before it started, or that it resumes without a quorum.
     pub(crate) fn note_caught_up(&self) {
         self.caught_up.store(true, Ordering::Release);
     }

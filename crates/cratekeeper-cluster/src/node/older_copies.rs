@@ -97,6 +97,10 @@ impl Node {
             let why = older_copy(&self.options.data_dir, &start, recorded);
             return Err(Problem::OlderCopy(why));
         }
+        if recorded.is_some() {
+            self.note_newest_copy();
+        }
+
         let recorded = recorded.unwrap_or_else(|| Progress::new(identity.node));
         recorder.disowned = recorded.disowned;
         let counted = Progress {
@@ -276,7 +280,7 @@ enum Problem {
     Unusable(String),
 }
 
-async fn within<T>(
+pub(super) async fn within<T>(
     limit: Duration,
     call: impl Future<Output = Result<T, String>>,
 ) -> Result<T, String> {

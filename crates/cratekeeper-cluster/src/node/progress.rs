@@ -8,6 +8,7 @@ use crc32c::crc32c;
 use serde::{Deserialize, Serialize};
 
 use crate::log_index::LogIndex;
+use crate::node::checked_json;
 use crate::node::corruption::START_EMPTY;
 
 const FORMAT: u32 = 1;
@@ -116,18 +117,13 @@ impl Progress {
         recorded.disowned > 0 && self.starts == recorded.disowned
     }
 
-    /// A line of JSON, and its CRC-32C: one wrong digit would turn the newest directory into an older copy.
+    /// With a checksum, because one wrong digit would turn the newest directory into an older copy.
     pub(super) fn encode(&self) -> serde_json::Result<String> {
-        let text = serde_json::to_string(self)?;
-        let checksum = crc32c(text.as_bytes());
-        Ok(format!("{text}\n{checksum:08x}\n"))
+        checked_json::encode(self)
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<Progress> {
-        let text = std::str::from_utf8(bytes).ok()?;
-        let (text, checksum) = text.strip_suffix('\n')?.split_once('\n')?;
-        let checksum = u32::from_str_radix(checksum, 16).ok()?;
-        (checksum == crc32c(text.as_bytes())).then(|| serde_json::from_str(text).ok())?
+        checked_json::decode(bytes)
     }
 }
 

@@ -45,7 +45,7 @@ pub(crate) async fn confirm(node: Arc<Node>) {
         if let Ok(answer) = node.read_index(confirmation, deadline).await
             && node.keep_up_with(answer.index, asked, deadline).await
         {
-            node.health.note_confirmed(asked);
+            node.note_confirmed(asked);
             node.host.delays.note_progress();
         }
         node.report();
@@ -144,7 +144,7 @@ async fn request_read_index(node: &Node, keeps_up: bool) -> bool {
         return false;
     }
     let keeps_up = answered.elapsed() <= APPLY_TIMEOUT;
-    node.health.note_confirmed(request.sent_at);
+    node.note_confirmed(request.sent_at);
     node.host.delays.note_progress();
     lease.on_applied(&request, answer.has_lease && keeps_up);
     keeps_up
@@ -164,7 +164,7 @@ async fn watch_for_leader(node: &Node) {
             match search {
                 Search::Found => lease.on_leader_reported(),
                 Search::Unclear => {}
-                _ if member.network.is_refused() => {}
+                _ if member.network.is_refused() || node.cut_off().is_some() => {}
                 Search::NotFound if !node.has_applied_known_commits(member) => lease.revoke(),
                 Search::NotFound | Search::NoAnswer => lease.on_no_leader(silence),
             }

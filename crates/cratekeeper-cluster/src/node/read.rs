@@ -130,7 +130,7 @@ impl Node {
     pub(crate) async fn shared_barrier(&self, deadline: Instant) -> Result<(), ReadError> {
         let began = Instant::now();
         let mut until = deadline;
-        while Instant::now() < until {
+        while Instant::now() < until && !self.expects_no_leader() {
             // The leader may change during a request for a read index.
             let next = Instant::now() + READ_INDEX_TIMEOUT;
             if self.host.lease.wait_read_index(until.min(next)).await {
@@ -143,6 +143,9 @@ impl Node {
 
     /// See `Cluster::wait_current`.
     pub(crate) async fn wait_current(&self) -> Result<(), ReadError> {
+        if self.cut_off().is_some() && self.expects_no_leader() {
+            return Err(ReadError::Behind);
+        }
         while self.health.has_caught_up() && !self.host.lease.wait_readable().await {
             if self.delay().is_none() {
                 return Err(ReadError::Behind);
@@ -155,7 +158,14 @@ impl Node {
     pub(crate) async fn knows_tokens(&self, deadline: Instant) -> bool {
         let began = Instant::now();
         let mut until = deadline;
-        while !self.health.knows_tokens(until).await {
+        while !self.knows_tokens_now() {
+            // A confirmation ends this wait, but the start of reads without a quorum does not.
+            if self.health.knows_tokens(until.min(Instant::now() + RETRY_INTERVAL)).await {
+                break;
+            }
+            if Instant::now() < until {
+                continue;
+            }
             until = self.extend_deadline(until, began);
             if until <= Instant::now() {
                 return false;
@@ -175,6 +185,9 @@ impl Node {
 
     /// When this succeeds, everything acknowledged before the call is applied on this node.
     pub(crate) async fn barrier(&self, deadline: Instant) -> Result<(), ReadError> {
+        if self.expects_no_leader() {
+            return Err(ReadError::Behind);
+        }
         let index = self
             .read_index(Confirmation::Now, deadline)
             .await

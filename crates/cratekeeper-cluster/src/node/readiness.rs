@@ -1,5 +1,6 @@
 //! Decides whether this node is ready, and reports each check to probes and load balancers. A node is ready even without a quorum, because
 //! it can still serve the index and tarballs. The exception is a registry where reads need a token: the node may have missed a revocation.
+//! `without_quorum.rs` can accept that risk for a limited time, and finds out whether the node is only cut off.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,6 +30,7 @@ impl Node {
             "this node is not draining",
             "this node is draining",
         )];
+        checks.extend(self.cut_off().map(|why| check("contact", false, "", &why.to_string())));
         match self.member() {
             None => checks.push(self.why_not_in_a_cluster()),
             Some(member) => checks.extend(self.checks_of(member)),
@@ -234,6 +236,9 @@ impl Node {
         const UNKNOWN: &str = "so it does not know which tokens are valid";
         let (passed, found) = if self.health.knows_tokens_now() {
             (true, "this node knows which tokens are valid".to_owned())
+        } else if let Some(left) = self.reads_without_quorum_left() {
+            let seconds = left.as_secs();
+            (true, format!("this node accepts tokens without a quorum for {seconds} more seconds"))
         } else if let Some(delay) = self.delay() {
             (true, format!("requests with tokens wait, because {delay}"))
         } else if let Some(delay) = self.host.delays.cause() {
@@ -271,6 +276,9 @@ impl Node {
         };
         if let Some(missing) = self.missing_voters() {
             return no(&format!("no contact with a quorum: {missing}"));
+        }
+        if self.expects_no_leader() {
+            return no("no contact with a quorum");
         }
         let Some((leader, _)) = member.leader() else {
             return match self.host.delays.cause() {

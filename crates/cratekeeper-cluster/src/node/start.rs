@@ -146,6 +146,7 @@ impl Node {
             downloaders_reader: Mutex::default(),
             leaving_until: Mutex::default(),
             missing_voters: Mutex::default(),
+            without_quorum: Mutex::default(),
             failure: watch::Sender::new(None),
             stopping,
             thread,

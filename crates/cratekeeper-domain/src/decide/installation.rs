@@ -240,7 +240,7 @@ mod tests {
         assert_snapshot!(registry.ask_itself(raise(2)), @"installation FeatureLevelRaised { level: 2 }");
         assert_snapshot!(registry.ask_itself(raise(2)), @"nothing to do");
         assert_snapshot!(registry.ask_itself(raise(1)), @"Conflict: the feature level is 2 and cannot be lowered to 1");
-        assert_snapshot!(registry.ask_itself(raise(99)), @"Conflict: the leader's release does not support feature level 99, only levels up to 25");
+        assert_snapshot!(registry.ask_itself(raise(99)), @"Conflict: the leader's release does not support feature level 99, only levels up to 26");
     }
 
     #[test]

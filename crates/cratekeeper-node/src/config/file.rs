@@ -345,7 +345,7 @@ impl Default for Tarballs {
 }
 
 /// Copies of downloaded files on the disk of this node. Only nodes with a bucket keep them.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Cache {
     /// Directory for the copies, as an absolute path. No other node or program may use it. Default: `<data_dir>/cache`.
@@ -353,6 +353,15 @@ pub(super) struct Cache {
     /// Maximum size of the copies, in bytes. 0 turns the cache off. It shrinks if its volume runs short of space. Default: half of
     /// the space that the volume can spare, up to 50 GiB.
     pub(super) bytes_max: Option<u64>,
+    /// Whether the node fetches all private and stored mirrored crates into up to half of its cache, so that builds continue while the
+    /// bucket is down.
+    pub(super) prefetch_crates: bool,
+}
+
+impl Default for Cache {
+    fn default() -> Cache {
+        Cache { directory: None, bytes_max: None, prefetch_crates: true }
+    }
 }
 
 /// Automatic backups. The leader creates them.
@@ -419,6 +428,10 @@ pub(super) struct Registry {
     /// a revocation. After that time, it answers reads with a token with 503. If `read_access` is `authenticated`, it also
     /// reports not ready. Changes are not affected, because they always need a quorum.
     pub(super) token_trust_seconds: u64,
+    /// How long a node keeps serving reads and accepting tokens while the cluster has no quorum, in seconds, also after a restart. 0 turns
+    /// that off, and the maximum is 604800 (7 days). The node needs its blob storage, and stops if that shows a working quorum.
+    /// In the worst case, a revoked token can read for this long.
+    pub(super) reads_without_quorum_seconds: u64,
     /// Whether to record which people have downloaded which version. With `false`, only the jobs of trusted pipelines are recorded with a name.
     /// What is already recorded stays.
     pub(super) record_people: bool,
@@ -461,6 +474,7 @@ impl Default for Registry {
             name: "crates".to_owned(),
             read_access: "public".to_owned(),
             token_trust_seconds: 5,
+            reads_without_quorum_seconds: 0,
             record_people: true,
             own_index_aliases: Vec::new(),
             old_addresses: Vec::new(),

@@ -48,6 +48,7 @@ pub(crate) struct Settings {
     pub(crate) raft: RaftOptions,
     /// How long a node without contact to a majority accepts tokens for reads.
     pub(crate) token_trust: Duration,
+    pub(crate) reads_without_quorum: Duration,
     pub(crate) tarballs: TarballSettings,
     pub(crate) cache: CacheSettings,
     /// Registries that this one mirrors.
@@ -140,6 +141,7 @@ pub(crate) struct CacheSettings {
     pub(crate) is_default_directory: bool,
     /// `None` means that the size follows from the volume.
     pub(crate) bytes_max: Option<u64>,
+    pub(crate) prefetch_crates: bool,
 }
 
 #[derive(Debug, Clone)]

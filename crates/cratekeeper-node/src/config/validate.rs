@@ -89,6 +89,7 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
         ops_listen: address("ops.listen", &config.ops.listen)?,
         raft: cluster::raft(&config.cluster)?,
         token_trust: registry::token_trust(&config.registry)?,
+        reads_without_quorum: registry::reads_without_quorum(&config.registry)?,
         cache: cache::settings(&config.cache, &data_dir, backup.as_ref())?,
         backup,
         events_in_bucket: config.backup.events_in_bucket,
@@ -208,6 +209,7 @@ mod tests {
             refused(&["registry.read_access=private"]),
             refused(&["registry.name=my crates"]),
             refused(&["registry.token_trust_seconds=2"]),
+            refused(&["registry.reads_without_quorum_seconds=604801"]),
             refused(&["registry.own_index_aliases=nowhere"]),
             refused(&["log.level=loud=very"]),
         ];
@@ -225,7 +227,7 @@ mod tests {
         invalid role "watcher": expected "voter" or "reader". Correct node.role.
         invalid start "found": expected "join" or "ordinal", because a reader cannot bootstrap a cluster. Correct cluster.start.
         invalid time 9999: expected 0 to 3600 seconds. Correct node.drain_wait_seconds.
-        invalid feature level 99: expected 1 to 25. Correct cluster.feature_level_max.
+        invalid feature level 99: expected 1 to 26. Correct cluster.feature_level_max.
         invalid rate 100: expected at least 65536 bytes per second. Correct peer.snapshot_bytes_per_second.
         invalid address "node-2": expected a host and a port, such as "cratekeeper-0.example.org:8081". Correct cluster.peers.
         invalid address "a:8081 b:8081": expected a host and a port, such as "cratekeeper-0.example.org:8081". Correct cluster.peers.
@@ -236,6 +238,7 @@ mod tests {
         invalid read access "private": expected "public" or "authenticated". Correct registry.read_access.
         invalid registry name "my crates": expected letters, digits, "-" and "_", starting with a letter. Correct registry.name.
         invalid time 2: expected at least 3 seconds, or every election would look like a lost quorum. Correct registry.token_trust_seconds.
+        invalid time 604801: expected at most 604800 seconds. Correct registry.reads_without_quorum_seconds.
         invalid index URL "nowhere": expected the same URL as in cargo's configuration, such as "sparse+https://crates.example.org/index/". Correct registry.own_index_aliases.
         invalid log level "loud=very": expected "error", "warn", "info", "debug", "trace", or directives such as "info,cratekeeper_cluster=debug". Correct log.level.
         "#);

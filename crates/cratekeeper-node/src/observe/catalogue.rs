@@ -49,7 +49,7 @@ impl Metric {
 
     /// Returns the unit, which follows from the end of the name, as is usual for Prometheus.
     pub(crate) fn unit(&self) -> Unit {
-        let base = self.name.trim_end_matches("_total");
+        let base = self.name.trim_end_matches("_total").trim_end_matches("_left");
         if base.ends_with("_seconds") {
             Unit::Seconds
         } else if base.ends_with("_bytes") {
@@ -79,6 +79,7 @@ const TLS: &str = "where TLS is on";
 const BACKUP: &str = "where backups are scheduled";
 const SAVED_EVENTS: &str = "where events are saved in the bucket";
 const CACHE: &str = "on nodes with a disk cache";
+const PREFETCH: &str = "on nodes that prefetch crates";
 const WEBHOOKS: &str = "where webhooks are configured";
 const LIMIT: &str = "where requests are limited";
 const MIRROR: &str = "where other registries are mirrored";
@@ -152,6 +153,11 @@ const NODE: &[Metric] = &[
         "cratekeeper_clock_offset_seconds",
         &[],
         "How far the clock of this node is ahead of a quorum's, or behind it if negative. 0 if the difference is at most 10 seconds.",
+    ),
+    gauge(
+        "cratekeeper_reads_without_quorum_seconds_left",
+        &[],
+        "How much longer this node may serve reads without a quorum. 0 unless it does so now.",
     ),
     gauge("cratekeeper_draining", &[], "1 while the node is draining or stopping."),
     gauge(
@@ -530,6 +536,18 @@ const TARBALLS: &[Metric] = &[
         "Current limit of the disk cache. It falls when the volume runs short of space.",
     )
     .only(CACHE),
+    gauge(
+        "cratekeeper_prefetch_cached_crates",
+        &[],
+        "Crate versions that this node keeps in its disk cache, and can serve while the bucket is down.",
+    )
+    .only(PREFETCH),
+    gauge(
+        "cratekeeper_prefetch_missing_crates",
+        &[],
+        "Crate versions that are not fetched yet, do not fit into half of the disk cache, or are lost or corrupt in the bucket.",
+    )
+    .only(PREFETCH),
     counter(
         "cratekeeper_disk_cache_evictions_total",
         &[],

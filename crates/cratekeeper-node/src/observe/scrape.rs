@@ -19,6 +19,8 @@ pub(crate) async fn scrape(
     samples.put("cratekeeper_ready", flag(readiness.ready));
     let write_ready = readiness.write_ready && store.why_not_writable().is_none();
     samples.put("cratekeeper_write_ready", flag(write_ready));
+    let left = cluster.reads_without_quorum_left().unwrap_or_default();
+    samples.put("cratekeeper_reads_without_quorum_seconds_left", left.as_secs_f64());
     samples.put("cratekeeper_draining", flag(cluster.is_draining()));
     if let Ok(level) = cluster.feature_level() {
         samples.put("cratekeeper_feature_level", f64::from(level));

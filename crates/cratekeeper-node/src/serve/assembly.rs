@@ -105,6 +105,7 @@ pub(crate) fn node_options(
         raft: settings.raft.clone(),
         disk_reserve_bytes: settings.disk_reserve_bytes,
         token_trust: settings.token_trust,
+        reads_without_quorum: settings.reads_without_quorum,
         request_timeout: settings.http.request_timeout,
         reads_need_tokens: settings.http.read_access == ReadAccess::Authenticated,
         folded_crates_max: settings.folded_crates_max,

@@ -11,7 +11,7 @@ use cratekeeper_services::app::App;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout};
 
-use super::store::{current_owner, is_own_claim};
+use super::store::current_owner;
 
 /// Pause after a save or a failure. A change after the pause is saved within a second.
 const SAVE_INTERVAL: Duration = Duration::from_secs(10);
@@ -97,7 +97,7 @@ impl EventSaving {
             .await?
             .with_context(|| format!("{} has no file CLUSTER", store.name()))?;
         ensure!(
-            is_own_claim(&self.app.cluster, &owner)?,
+            self.app.cluster.is_own_claim(&owner)?,
             "{} belongs to another registry. If that one is permanently gone, write `{} {}` to the file CLUSTER there",
             store.name(),
             head.cluster,

@@ -6,10 +6,9 @@ use std::time::Duration;
 use cratekeeper_backup::saved_history;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{
-    CheckFuture, Cluster, HistoryHead, Records, StoreCheck, StoreOwner, StoreOwnership,
+    CheckFuture, HistoryHead, RecordFuture, Records, StoreCheck, StoreOwner, StoreOwnership,
     StoreProblem,
 };
-use cratekeeper_domain::{Event, InstallationEvent, StreamId};
 use cratekeeper_store::{
     REFILL_ADVICE, RecordStore, RecordStoreError, Store, StoreError, StoreProblemKind,
 };
@@ -51,28 +50,6 @@ pub(super) fn owner_of(head: &HistoryHead) -> StoreOwner {
 
 pub(super) async fn current_owner(store: &Store) -> Result<Option<StoreOwner>, StoreProblem> {
     Ok(store.claimed_by().await.map_err(unavailable)?.as_deref().map(read))
-}
-
-/// Returns whether `holder` is this cluster with its current history. Another registry with the same ID may have claimed an emptied store.
-/// The provisional claim of a refill does not count.
-pub(super) fn is_own_claim(cluster: &Cluster, holder: &StoreOwner) -> anyhow::Result<bool> {
-    let here = cluster.history()?;
-    let is_same_history = match (&holder.history, &holder.founder) {
-        (Some(history), _) => *history == here.history,
-        (None, Some(founder)) => {
-            let events = cluster.stream_events(&StreamId::Installation, None, usize::MAX)?;
-            events.iter().all(|recorded| match &recorded.event {
-                Event::Installation(InstallationEvent::NodeAdmitted { node: 1, incarnation }) => {
-                    incarnation == founder
-                }
-                // A restored copy has the same founder, but this claim is that of the original.
-                Event::Installation(InstallationEvent::HistoryRestored { .. }) => false,
-                _ => true,
-            })
-        }
-        (None, None) => true,
-    };
-    Ok(holder.cluster == here.cluster && is_same_history)
 }
 
 /// Returns a sentence that names the saved events of this store, or nothing if it has none but those of the history `except`.
@@ -146,6 +123,14 @@ impl StoreOwnership for TarballStore {
     fn confirm(&self, owner: StoreOwner) -> CheckFuture<'_> {
         let TarballStore(store) = self;
         Box::pin(async move { confirm_claim(store, read_claim(store).await?.as_deref(), &owner) })
+    }
+
+    fn holder(&self) -> RecordFuture<Option<StoreOwner>> {
+        let store = self.0.clone();
+        Box::pin(async move {
+            let claim = read_claim(&store).await.map_err(|problem| problem.to_string())?;
+            Ok(claim.as_deref().map(read))
+        })
     }
 
     /// For a running node: forbids uploads while the other nodes use another store.

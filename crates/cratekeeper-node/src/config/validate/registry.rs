@@ -12,6 +12,7 @@ use crate::config::file::{ConfigFile, Registry};
 
 /// A node hears from a majority once a second, and after an election. A shorter time would be too strict.
 const TOKEN_TRUST_MIN: Duration = Duration::from_secs(3);
+const WITHOUT_QUORUM_SECONDS_MAX: u64 = 7 * 24 * 60 * 60;
 
 /// Accepts the names that cargo accepts for a registry, as far as they also work in environment variables.
 pub(super) fn name(registry: &Registry) -> anyhow::Result<String> {
@@ -90,4 +91,12 @@ pub(super) fn token_trust(registry: &Registry) -> anyhow::Result<Duration> {
     );
     ensure!(trust >= TOKEN_TRUST_MIN, invalid("time", trust.as_secs(), &expected, key));
     Ok(trust)
+}
+
+pub(super) fn reads_without_quorum(registry: &Registry) -> anyhow::Result<Duration> {
+    let key = "registry.reads_without_quorum_seconds";
+    let limit = registry.reads_without_quorum_seconds;
+    let expected = format!("at most {WITHOUT_QUORUM_SECONDS_MAX} seconds");
+    ensure!(limit <= WITHOUT_QUORUM_SECONDS_MAX, invalid("time", limit, &expected, key));
+    Ok(Duration::from_secs(limit))
 }
