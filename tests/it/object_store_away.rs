@@ -13,7 +13,9 @@ pub(crate) async fn s3_store(scratch: &Scratch) -> (S3Server, Store) {
 async fn the_index_works_while_the_object_store_is_down() {
     let scratch = Scratch::new();
     let (mut s3, store) = s3_store(&scratch).await;
-    let cluster = Setup::nodes(3).balanced().store(store).start_in(scratch).await;
+    // The test needs a crate of which no node has a copy.
+    let setup = Setup::nodes(3).set("cache.prefetch_crates", false);
+    let cluster = setup.balanced().store(store).start_in(scratch).await;
     let publisher = cluster.admin().publisher("patient").await;
     let early = Package::new("before-the-storm", "1.0.0");
     publisher.publish(&early).await.expect_ok("a publish while all is well");

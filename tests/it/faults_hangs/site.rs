@@ -60,6 +60,8 @@ impl Site {
             .balanced()
             .store(if hangs.contains(&Hang::PackageDisk) { Store::Disk } else { s3.store() })
             .set("registry.read_access", "authenticated")
+            // New crates stand for all uncached files.
+            .set("cache.prefetch_crates", false)
             .set("upstream.crates-io", upstream.settings())
             .set("issuer.ci", issuer.issuer_settings())
             .set("webhook.ci", webhook.settings());

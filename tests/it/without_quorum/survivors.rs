@@ -1,6 +1,6 @@
 //! No read fails when the quorum is lost, whichever nodes remain.
 
-use cratekeeper_tests::{NO_TOKEN, Node, Package, wait_until};
+use cratekeeper_tests::{Cluster, NO_TOKEN, Node, Package, wait_until};
 use serde_json::json;
 
 use super::{
@@ -8,6 +8,13 @@ use super::{
     setup, wait_serving_without_quorum,
 };
 use crate::operator_mistakes::{kill_all, publish, versions};
+
+/// A node that has just joined needs one more confirmation.
+async fn wait_confirmed(cluster: &Cluster) {
+    let is_confirmed =
+        |node: &Node| node.directory.join("CONFIRMED").metadata().is_ok_and(|file| file.len() > 0);
+    wait_until("all nodes are confirmed", async || cluster.nodes.iter().all(is_confirmed)).await;
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_last_follower_serves_reads_also_after_a_restart() {
@@ -85,6 +92,7 @@ async fn two_of_five_nodes_serve_reads_with_or_without_their_leader() {
     for leader in [1, 2] {
         let mut cluster = setup(5).start().await;
         prepare(&cluster, leader).await;
+        wait_confirmed(&cluster).await;
 
         cluster.nodes[2..].iter_mut().for_each(Node::kill);
         assert_keep_serving(&cluster).await;
@@ -101,6 +109,7 @@ async fn a_read_replica_serves_reads_without_any_voter() {
     cluster.add_reader().start();
     cluster.wait_members(1, 1).await;
     prepare(&cluster, 0).await;
+    wait_confirmed(&cluster).await;
 
     cluster.nodes[0].kill();
     assert_keep_serving(&cluster).await;
