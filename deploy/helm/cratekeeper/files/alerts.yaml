@@ -90,7 +90,7 @@ groups:
           severity: critical
         annotations:
           summary: The cluster has no leader
-          description: "No node of {{ $labels.job }} {{ $labels.namespace }} has known a leader for a minute. Nothing can be published, and builds fail if they need a token."
+          description: "No node of {{ $labels.job }} {{ $labels.namespace }} has known a leader for a minute. Nothing can be published. Builds that need a token work only within registry.reads_without_quorum_seconds."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-no-leader.md
       - alert: CratekeeperInsufficientVoters
         expr: |
@@ -102,7 +102,7 @@ groups:
           severity: critical
         annotations:
           summary: Fewer than a quorum of the voters respond
-          description: "Only {{ $value }} voters of {{ $labels.job }} {{ $labels.namespace }} respond. Nothing can be published, and builds fail if they need a token."
+          description: "Only {{ $value }} voters of {{ $labels.job }} {{ $labels.namespace }} respond. Nothing can be published. Builds that need a token work only within registry.reads_without_quorum_seconds."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-insufficient-voters.md
       - alert: CratekeeperNoSpareVoter
         expr: |
