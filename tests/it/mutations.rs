@@ -8,6 +8,7 @@ mod images;
 mod imports;
 mod joint_publishes;
 mod lock_files;
+mod lost_quorum;
 mod members;
 mod mirrors;
 mod names;
@@ -34,7 +35,9 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_faults::MUTATIONS;
-use cratekeeper_tests::{Cluster, Scratch, Setup, figure, mutated_cratekeeper, older_release};
+use cratekeeper_tests::{
+    Cluster, Scratch, Setup, figure, mutated_cratekeeper, mutated_simulate, older_release,
+};
 use futures::StreamExt;
 use futures::future::LocalBoxFuture;
 
@@ -101,6 +104,7 @@ fn detectors() -> Vec<&'static Detector> {
         documentation::DETECTORS,
         webhooks::DETECTORS,
         withdrawals::DETECTORS,
+        lost_quorum::DETECTORS,
     ];
     all.into_iter().flatten().collect()
 }
@@ -164,7 +168,12 @@ async fn every_mutation_is_caught() {
     }
 
     // These builds take longer than a scenario may.
-    mutated_cratekeeper();
+    if detectors.iter().any(|it| it.name != lost_quorum::SIMULATED) {
+        mutated_cratekeeper();
+    }
+    if detectors.iter().any(|it| it.name == lost_quorum::SIMULATED) {
+        mutated_simulate();
+    }
     if detectors.iter().any(|it| it.name == packages::ROLLBACK) {
         older_release("0.3.0");
     }

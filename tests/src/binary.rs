@@ -26,31 +26,40 @@ fn built_cratekeeper() -> PathBuf {
 pub fn mutated_cratekeeper() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     let given = std::env::var_os("CRATEKEEPER_MUTATED");
-    BUILT.get_or_init(|| given.map_or_else(|| build_with("scripts/build-mutated"), PathBuf::from))
+    BUILT.get_or_init(|| {
+        given.map_or_else(|| build_with("scripts/build-mutated", &[]), PathBuf::from)
+    })
 }
 
 /// The `cratekeeper` without a node. Building it takes minutes.
 pub fn small_cratekeeper() -> PathBuf {
-    build_with("scripts/build-small")
+    build_with("scripts/build-small", &[])
 }
 
 /// The simulated cluster: `CRATEKEEPER_SIMULATE`, if it is set. Otherwise, the first call builds it, so it is never stale.
 pub fn simulate() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     let given = std::env::var_os("CRATEKEEPER_SIMULATE");
-    BUILT
-        .get_or_init(|| given.map_or_else(|| build_with("scripts/build-simulation"), PathBuf::from))
+    BUILT.get_or_init(|| {
+        given.map_or_else(|| build_with("scripts/build-simulation", &[]), PathBuf::from)
+    })
+}
+
+/// The simulated cluster that contains the mutations. The first call builds it, which takes minutes.
+pub fn mutated_simulate() -> &'static Path {
+    static BUILT: OnceLock<PathBuf> = OnceLock::new();
+    BUILT.get_or_init(|| build_with("scripts/build-mutated", &["simulate"]))
 }
 
 /// Runs a script whose last line is `built PATH`, and returns that path.
-fn build_with(script: &str) -> PathBuf {
+fn build_with(script: &str, arguments: &[&str]) -> PathBuf {
     let mut command = build_command(workspace().join(script));
     // Plain cargo has compiled its own RocksDB. In the same target directory, the one of the scripts would replace it.
     if std::env::var_os("ROCKSDB_LIB_DIR").is_none() {
         command.env_remove("CARGO_TARGET_DIR");
     }
 
-    let output = command.output().expect("the script starts");
+    let output = command.args(arguments).output().expect("the script starts");
     let Outcome { success, stdout, stderr } = output.into();
     assert!(success, "{script}: {stdout}{stderr}");
 

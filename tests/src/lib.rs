@@ -90,7 +90,8 @@ mod workload;
 
 pub use balancer::{Backend, Balance, Balancer, haproxy};
 pub use binary::{
-    cratekeeper, installed_tool, mutated_cratekeeper, simulate, small_cratekeeper, workspace,
+    cratekeeper, installed_tool, mutated_cratekeeper, mutated_simulate, simulate,
+    small_cratekeeper, workspace,
 };
 pub use bridge::{Bridge, Namespace};
 pub use browser::{Browser, ENTER};

@@ -104,6 +104,18 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "The leader answers ReadIndex without asking a majority.",
     },
     FaultDescription {
+        name: "reads-without-quorum-never-end",
+        sentence: "A node without a quorum still accepts tokens after its limit.",
+    },
+    FaultDescription {
+        name: "restart-renews-reads-without-quorum",
+        sentence: "A restart gives a node without a quorum its full limit again.",
+    },
+    FaultDescription {
+        name: "quorum-record-ignored",
+        sentence: "A node that is cut off ignores the quorum record, and keeps serving.",
+    },
+    FaultDescription {
         name: "forward-without-a-deadline",
         sentence: "A forwarded command has no time limit.",
     },

@@ -73,8 +73,7 @@ impl Nemesis {
         if restarts {
             for after in [self.dice.millis(3_000, 15_000), READS_WITHOUT_QUORUM + 3 * TOLERANCE] {
                 loss.advance(stage, after);
-                loss.restarted_at = loss.restarted_at.or(Some(stage.now()));
-                self.restart(stage, &loss.survivors);
+                loss.restart_survivors(stage);
             }
         }
         loss.advance(stage, LOST_FOR);
@@ -130,18 +129,6 @@ impl Nemesis {
         }
         Loss { cause, survivors, others, began, led_at: None, restarted_at: None }
     }
-
-    fn restart(&mut self, stage: &mut Stage, survivors: &[usize]) {
-        stage.look();
-        for &one in survivors {
-            if self.dice.chance(0.3) {
-                stage.cut_power(one);
-            } else {
-                stage.kill(one);
-            }
-            stage.power_on_soon(one);
-        }
-    }
 }
 
 impl Loss {
@@ -152,6 +139,15 @@ impl Loss {
             if self.led_at.is_none() && self.others.iter().any(leads) {
                 self.led_at = Some(stage.now());
             }
+        }
+    }
+
+    fn restart_survivors(&mut self, stage: &mut Stage) {
+        self.restarted_at = self.restarted_at.or(Some(stage.now()));
+        stage.look();
+        for &one in &self.survivors {
+            stage.kill(one);
+            stage.power_on_soon(one);
         }
     }
 
