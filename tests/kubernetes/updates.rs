@@ -263,8 +263,6 @@ async fn install_previous_release(release: &Release) {
         // That chart rejects values that it does not know.
         .replace("eventsInBucket: true", "packages: true")
         // So do its nodes.
-        .replace("    reads_without_quorum_seconds: 14400\n", "")
-        // So do its nodes.
         .replace("reads_without_quorum_seconds:", "# reads_without_quorum_seconds:")
         .replace("deploy/helm/cratekeeper", &chart.to_string_lossy());
     release.run(&format!("{old} --set 'config.packages.formats={{npm,pypi,image}}'")).await;
