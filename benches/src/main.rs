@@ -27,6 +27,7 @@ mod nginx;
 mod node;
 mod npm;
 mod packages;
+mod prefetch;
 mod private;
 mod process;
 mod recall;
@@ -99,6 +100,8 @@ enum Part {
     Hits,
     /// Real clients of five formats at three nodes with a bucket.
     Bucket,
+    /// A new node fills its disk cache with 20,000 crates.
+    Prefetch,
     /// Downloads and searches of packages with very many versions.
     Growth,
     /// Usage and daily runs of retention with a million versions.
@@ -263,6 +266,7 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
         Part::Transfers => transfers::measure(effort).await,
         Part::Hits => hits::measure(effort).await,
         Part::Bucket => bucket::measure(effort).await,
+        Part::Prefetch => prefetch::measure(effort).await,
         Part::Growth => growth::measure(effort).await,
         Part::Storage => storage::measure(effort).await,
         Part::Audit => audit::measure(effort).await,

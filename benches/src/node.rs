@@ -115,6 +115,25 @@ impl Nodes {
         Ok(took)
     }
 
+    /// Starts a read replica, and returns when it is ready. It can stop without costing the quorum.
+    pub(crate) async fn add_reader(
+        &self,
+        name: &str,
+        mut setup: Setup<'_>,
+    ) -> anyhow::Result<Node> {
+        let (first, scratch) = (&self.nodes[0], self.scratch.join(name));
+        std::fs::create_dir_all(&scratch)?;
+        std::fs::write(scratch.join("token"), token().as_str())?;
+        let identity = format!("node.name = '{name}'\nnode.role = 'reader'");
+        merge(setup.settings.get_or_insert_default(), toml::from_str(&identity)?);
+
+        let peers = [first.peer, free_address()?];
+        let mut node = Node::lay_out(&first.binary, &scratch, 1, &peers, &setup)?;
+        node.start()?;
+        node.ready().await?;
+        Ok(node)
+    }
+
     /// Returns a command of the CLI for the first node, with the administrator's token.
     pub(crate) fn command(&self, binary: &Path, arguments: &[&str]) -> Command {
         let mut command = Command::new(binary);

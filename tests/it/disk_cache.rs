@@ -1,5 +1,7 @@
 //! The disk cache of a node with a bucket: it outlasts the bucket, never sends wrong bytes, and yields its space.
 
+mod prefetch;
+
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
@@ -115,8 +117,10 @@ async fn corrupt_and_unfinished_copies_are_never_served() {
     let s3 = S3Server::start(&scratch).await;
     let proxy = FaultyStore::in_front_of(&s3.endpoint(), Ipv4Addr::LOCALHOST).await;
     // The first copy must begin while the bucket stalls.
-    let setup =
-        Setup::nodes(1).set("tarballs.timeout_seconds", 300).set("cache.prefetch_crates", false);
+    let setup = Setup::nodes(1)
+        .set("tarballs.timeout_seconds", 300)
+        .set("cache.prefetch_crates", false)
+        .set("cache.prefetch_crates", false);
     let store = s3.store_at(proxy.endpoint());
     let mut cluster = setup.store(store).start_in(scratch).await;
     let (admin, package) = (cluster.admin(), large_crate("anvils"));

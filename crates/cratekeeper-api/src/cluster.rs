@@ -106,6 +106,10 @@ pub struct Member {
     pub feature_level_max: Option<u32>,
     /// Free space on the disk of the member's data directory, or null if unknown.
     pub free_disk_bytes: Option<u64>,
+    /// Number of crate versions that the member has prefetched into its disk cache. Null if it does not prefetch, or if unknown.
+    pub cached_crates: Option<u64>,
+    /// Number of crate versions for which the member may still need the bucket. Null like `cached_crates`.
+    pub missing_crates: Option<u64>,
     /// Expiry time of the member's certificate for clients or for other nodes, whichever is first. Null without TLS, or if unknown.
     #[schema(value_type = Option<String>, format = DateTime)]
     pub certificate_expires_at: Option<Timestamp>,

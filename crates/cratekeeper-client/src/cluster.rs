@@ -204,6 +204,13 @@ fn show(status: &ClusterStatus) {
     if let Some(at_risk) = &status.at_risk {
         line(format!("at risk   {}", at_risk.summary));
     }
+    let caches = Vec::from_iter(status.members.iter().filter_map(|member| {
+        let (cached, missing) = member.cached_crates.zip(member.missing_crates)?;
+        Some(format!("{cached} of {} crates on `{}`", cached.saturating_add(missing), member.name))
+    }));
+    if !caches.is_empty() {
+        line(format!("cached    {}", caches.join(", ")));
+    }
     line("");
     table(
         ["NODE", "NAME", "ADDRESS", "ROLE", "RELEASE", "READY", "SEQUENCE", "LAG"],

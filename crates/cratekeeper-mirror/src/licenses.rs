@@ -53,7 +53,7 @@ impl Fetcher {
     }
 
     async fn copy(&self, tarball: &MirroredTarball) -> io::Result<SpooledFile> {
-        let stored = self.store.read(&tarball.checksum).await;
+        let stored = self.store.read_cached(tarball.checksum.into(), None).await;
         let (_, mut stream) = stored.map_err(io::Error::other)?;
         let mut spool = Spool::new(&self.receiver.disk.spool_dir);
         while let Some(chunk) = stream.try_next().await.map_err(io::Error::other)? {

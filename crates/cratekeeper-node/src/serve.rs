@@ -166,8 +166,8 @@ impl Node {
         };
         background.push(keep_running("removal", &removal, Removal::watch));
         if let Some(cache) = cache {
-            let adjust = move |cluster| cache.clone().keep_adjusting(cluster);
-            background.push(keep_running("disk_cache", &cluster, adjust));
+            let maintain = move |app| cache.clone().maintain(app);
+            background.push(keep_running("disk_cache", &app, maintain));
         }
         let pages = PageState::new(app.clone(), backup_status.clone());
         let at_start = *cluster.sequence().borrow();

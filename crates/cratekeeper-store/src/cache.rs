@@ -6,12 +6,15 @@
 //! | `named` | keeps content that is not a file of the store |
 //! | `reader` | streams a copy, and continues from the bucket if that fails |
 //! | `ranges` | verifies a range of a file without a copy |
+//! | `prefetch` | fetches crates before a client needs them |
 //! | `fill` | writes a missing copy |
 //! | `index` | knows the copies, and which to evict |
+//! | `crates` | knows the crates that should have a copy, and their order |
 //! | `directory` | names, lists and deletes their files |
 //! | `blocks` | the format of a copy |
 
 mod blocks;
+mod crates;
 mod directory;
 mod downloads;
 mod fill;
@@ -19,6 +22,7 @@ mod index;
 mod measures;
 mod named;
 mod origin;
+mod prefetch;
 mod ranges;
 mod reader;
 #[cfg(test)]
@@ -34,10 +38,11 @@ use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::Checksum;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use tokio::sync::SetOnce;
+use tokio::sync::{Notify, SetOnce};
 use tokio::task::yield_now;
 use tokio::time::Instant;
 
+pub use self::crates::{CrateCounts, WantedCrate};
 use self::directory::Directory;
 use self::fill::Fill;
 use self::index::Index;
@@ -67,6 +72,8 @@ struct Shared {
     state: Mutex<State>,
     /// Set when the index has the copies of earlier processes.
     loaded: SetOnce<()>,
+    /// Wakes the task that prefetches.
+    crates_changed: Notify,
     measures: Measures,
 }
 
@@ -115,6 +122,7 @@ impl DiskCache {
                 stalled_at: None,
             }),
             loaded: SetOnce::new(),
+            crates_changed: Notify::new(),
             measures: Measures::prepare(limit_bytes),
         }));
         tokio::spawn(cache.clone().load());

@@ -47,7 +47,7 @@ mod suspects;
 mod verified;
 
 pub use bucket::options::{Encryption, S3Options, SettingSource};
-pub use cache::DiskCache;
+pub use cache::{CrateCounts, DiskCache, WantedCrate};
 pub use claim::REFILL_ADVICE;
 pub use condition::StoreProblemKind;
 pub use entry::{Entry, ListedEntry, Stamp};

@@ -73,6 +73,20 @@ impl Cluster {
         Ok(queries::versions(&self.node.state().live(), name)?)
     }
 
+    /// Visits all versions that are not removed, as far as this node knows them. Ignores read permissions, and blocks for a while.
+    pub fn visit_versions(
+        &self,
+        visit: &mut dyn FnMut(&CrateName, &VersionSummary),
+    ) -> Result<(), ReadError> {
+        let state = self.node.state();
+        let names = queries::crates(&state.live(), None, usize::MAX, |_| Ok(true))?;
+        for name in &names {
+            let versions = queries::versions(&state.live(), &name.canonical())?;
+            versions.iter().filter(|it| !it.removed).for_each(|it| visit(name, it));
+        }
+        Ok(())
+    }
+
     /// Returns crates that the client can see, in order of canonical name.
     pub fn crates(
         &self,

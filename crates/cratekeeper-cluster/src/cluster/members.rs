@@ -23,6 +23,11 @@ impl Cluster {
         self.node.missing_voters().map(|missing| missing.to_string())
     }
 
+    /// Sets what the status shows about the crates in the disk cache of this node.
+    pub fn report_cached_crates(&self, cached: u64, missing: u64) {
+        self.node.report_cached_crates(cached, missing);
+    }
+
     /// Invites the node that listens at `address` and waits with an empty data directory. Returns its id once it is a voter, or a reader.
     /// `by` is the administrator who asks for it, as in `remove` and `transfer_leader`.
     pub fn invite<'a>(

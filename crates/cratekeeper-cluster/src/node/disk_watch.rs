@@ -52,6 +52,14 @@ impl Node {
             false
         });
     }
+
+    /// Sends no message either.
+    pub(crate) fn report_cached_crates(&self, cached: u64, missing: u64) {
+        self.reports.send_if_modified(|report| {
+            (report.cached_crates, report.missing_crates) = (Some(cached), Some(missing));
+            false
+        });
+    }
 }
 
 pub(crate) async fn watch_room(node: Arc<Node>) {

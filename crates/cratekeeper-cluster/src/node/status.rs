@@ -122,6 +122,8 @@ impl Node {
                 config_hash: about.as_ref().and_then(|about| about.config_hash.clone()),
                 feature_level_max: about.map(|about| about.feature_level_max),
                 free_disk_bytes: report.and_then(|report| report.free_disk_bytes),
+                cached_crates: report.and_then(|report| report.cached_crates),
+                missing_crates: report.and_then(|report| report.missing_crates),
                 disk: report.map(|report| report.disk).unwrap_or_default(),
                 diagnosis: report.map(|report| report.diagnosis.clone()).unwrap_or_default(),
                 clock_offset_seconds: report.map_or(0, |_| self.clock_offset_seconds(member, node)),

@@ -21,6 +21,9 @@ pub(crate) struct AppliedReport {
     pub(crate) draining: bool,
     /// Free space on the disk of the data directory. `None` if the node runs an older release or cannot read it.
     pub(crate) free_disk_bytes: Option<u64>,
+    /// Crate versions that the node has prefetched, and those that it lacks. `None` if it does not prefetch.
+    pub(crate) cached_crates: Option<u64>,
+    pub(crate) missing_crates: Option<u64>,
     pub(crate) disk: DiskCondition,
     pub(crate) diagnosis: Diagnosis,
     /// When the first of the node's certificates expires, in milliseconds since 1970.
@@ -39,6 +42,8 @@ impl From<pb::Applied> for AppliedReport {
             ready: applied.ready,
             draining: applied.draining,
             free_disk_bytes: applied.free_disk_bytes,
+            cached_crates: applied.cached_crates,
+            missing_crates: applied.missing_crates,
             disk: DiskCondition::from_number(applied.disk),
             diagnosis: applied.diagnosis.unwrap_or_default().into(),
             certificate_expires_at_ms: applied.certificate_expires_at_ms,
@@ -56,6 +61,8 @@ impl From<AppliedReport> for pb::Applied {
             ready: report.ready,
             draining: report.draining,
             free_disk_bytes: report.free_disk_bytes,
+            cached_crates: report.cached_crates,
+            missing_crates: report.missing_crates,
             disk: report.disk as u32,
             diagnosis: Some(report.diagnosis.into()),
             certificate_expires_at_ms: report.certificate_expires_at_ms,

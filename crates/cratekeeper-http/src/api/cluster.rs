@@ -219,6 +219,8 @@ fn member_to_api(member: MemberStatus) -> Member {
         release: member.release,
         feature_level_max: member.feature_level_max,
         free_disk_bytes: member.free_disk_bytes,
+        cached_crates: member.cached_crates,
+        missing_crates: member.missing_crates,
         certificate_expires_at: member.certificate_expires_at_ms.map(Timestamp),
     }
 }

@@ -1,7 +1,8 @@
-//! Gives a node with a bucket its disk cache, and keeps the cache within the space that the volume can spare.
+//! Gives a node with a bucket its disk cache, keeps it within the space that the volume can spare, and fills it with crates.
 
 mod directory;
 mod limit;
+mod prefetch;
 
 use std::fs::File;
 use std::os::unix::fs::MetadataExt;
@@ -11,12 +12,14 @@ use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
+use cratekeeper_services::app::App;
 use cratekeeper_store::{DiskCache, Store};
 use tokio::time::sleep;
 
 use self::directory::DirectoryError;
 use self::limit::{LimitRule, Volume};
-use crate::config::Settings;
+use self::prefetch::Prefetcher;
+use crate::config::{Settings, TarballSettings};
 
 /// No upload uses up the space that the cache leaves free in this time.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -29,6 +32,7 @@ pub(super) struct CacheSpace {
     directory: PathBuf,
     rule: LimitRule,
     is_on_data_volume: bool,
+    prefetches: bool,
     /// Keeps other nodes out of the directory.
     _lock: File,
 }
@@ -67,11 +71,18 @@ impl CacheSpace {
         let Some(cache) = cached.cache().cloned() else {
             return Ok((cached, None));
         };
+        // Redirected clients never use the cache.
+        let redirects =
+            matches!(&settings.tarballs, TarballSettings::S3(s3) if s3.redirect.is_some());
+        let prefetches = settings.cache.prefetch_crates && !is_off && !redirects;
+        cache.set_awaits_crates(prefetches);
+
         let space = CacheSpace {
             cache,
             directory: directory.clone(),
             rule,
             is_on_data_volume: device(directory) == device(&settings.data_dir),
+            prefetches,
             _lock: lock,
         };
         if space.is_on_data_volume {
@@ -85,11 +96,21 @@ impl CacheSpace {
         self.is_on_data_volume.then(|| self.cache.clone())
     }
 
-    /// Adjusts the limit for as long as the node runs.
-    pub(super) async fn keep_adjusting(self: Arc<Self>, cluster: Cluster) {
+    /// Adjusts the limit and prefetches crates for as long as the node runs.
+    pub(super) async fn maintain(self: Arc<Self>, app: Arc<App>) {
         self.cache.loaded().await;
+        if !self.prefetches {
+            return self.keep_adjusting(&app.cluster).await;
+        }
+
+        // The crates must be pinned before a lower limit evicts anything.
+        let prefetcher = Box::pin(Prefetcher::resume(Arc::clone(&app), self.cache.clone())).await;
+        tokio::join!(self.keep_adjusting(&app.cluster), Box::pin(prefetcher.run()));
+    }
+
+    async fn keep_adjusting(&self, cluster: &Cluster) {
         loop {
-            let state_bytes = self.state_bytes(&cluster).await;
+            let state_bytes = self.state_bytes(cluster).await;
             for _ in 0..CHECKS_PER_MEASUREMENT {
                 self.adjust(state_bytes).await;
                 sleep(CHECK_INTERVAL).await;

@@ -58,6 +58,9 @@ pub struct NodeRow {
     pub free_disk_bytes: Option<u64>,
     /// Size of that disk. Nodes do not report it to each other, so only the node that answers has one.
     pub disk_bytes: Option<u64>,
+    /// Crate versions that the node has prefetched, and those that it lacks. `None` if it does not prefetch.
+    pub cached_crates: Option<u64>,
+    pub missing_crates: Option<u64>,
     /// `None` also if the node has no certificate.
     pub certificate_expires_at_ms: Option<u64>,
     pub ready: Option<bool>,
@@ -212,6 +215,9 @@ impl NodeRow {
                     div { dt { "Release" } dd { (self.release.as_deref().unwrap_or("unknown")) } }
                     div { dt { "Lag" } dd { (self.lag_in_words()) } }
                     div { dt { "Certificate" } dd { (self.certificate(now_ms)) } }
+                    @if let Some((cached, missing)) = self.cached_crates.zip(self.missing_crates) {
+                        div { dt { "Cached crates" } dd { (cached) " of " (cached.saturating_add(missing)) } }
+                    }
                 }
             }
         }
@@ -305,6 +311,8 @@ mod tests {
             lag: Some(0),
             free_disk_bytes: Some(41_345_678_900),
             disk_bytes: (id == 2).then_some(270 << 30),
+            cached_crates: None,
+            missing_crates: None,
             certificate_expires_at_ms: Some(NOW_MS + 90 * DAY_MS),
             ready: Some(true),
             draining: false,

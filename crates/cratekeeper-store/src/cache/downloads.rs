@@ -152,8 +152,9 @@ impl DiskCache {
         let must_touch = current.touched.abs_diff(entry.touched) > TOUCH_AFTER_SECONDS;
         if must_touch {
             *entry = current;
+            state.index.pin(*checksum);
         }
-        Some((entry.bytes, must_touch))
+        Some((current.bytes, must_touch))
     }
 
     async fn read_missing(&self, origin: Origin, part: Option<Range<u64>>) -> StoreResult<Content> {
@@ -209,7 +210,7 @@ impl DiskCache {
         if state.index.peek(&origin.file.checksum).is_some() {
             return Route::Copy;
         }
-        let started = Fill::start(self, &mut state, origin, None);
+        let started = Fill::start(self, &mut state, origin, None, None);
         started.map_or(Route::Bypass, |(fill, handover)| Route::Start(fill, handover))
     }
 

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 use cratekeeper_faults::system_time;
@@ -52,11 +52,13 @@ pub(super) type Handover = oneshot::Receiver<StoreResult<Content>>;
 
 impl Fill {
     /// Starts the fill, unless the cache cannot accept this file now. With `content`, it does not read the origin.
+    /// With `last_use`, the copy gets that time, so the fill does not count as a use.
     pub(super) fn start(
         cache: &DiskCache,
         state: &mut State,
         origin: &Origin,
         content: Option<Bytes>,
+        last_use: Option<SystemTime>,
     ) -> Option<(Fill, Handover)> {
         // The limit can only follow the volume when the size of the earlier copies is known.
         if !cache.0.loaded.initialized() {
@@ -77,6 +79,7 @@ impl Fill {
             progress: sender,
             stop: Arc::clone(&stop),
             reserved: None,
+            last_use,
         };
         let fill = Fill { file: origin.file, progress, stop };
         state.fills.insert(origin.file.checksum, fill.clone());
@@ -111,6 +114,7 @@ struct Writer {
     stop: Arc<Notify>,
     /// Size of the file, once space is reserved for it.
     reserved: Option<u64>,
+    last_use: Option<SystemTime>,
 }
 
 impl Writer {
@@ -186,8 +190,13 @@ impl Writer {
         if surplus.is_some() || !rest.is_empty() {
             return Err(Failure::Corrupt);
         }
-        let checksum = copy.checksum;
-        self.on_disk(move |directory| directory.finish(&checksum)).await
+        let (complete, last_use) = (copy.clone(), self.last_use);
+        let finishing = self.on_disk(move |directory| {
+            // The time only affects the order after a restart.
+            drop(last_use.map(|time| complete.file.set_modified(time)));
+            directory.finish(&complete.checksum)
+        });
+        finishing.await
     }
 
     /// Makes the result known: first to new clients, and then to those that wait.
@@ -213,7 +222,7 @@ impl Writer {
                 state.index.release(bytes);
             }
             if let Some(bytes) = complete {
-                let entry = Entry::new(bytes, system_time());
+                let entry = Entry::new(bytes, self.last_use.unwrap_or_else(system_time));
                 state.index.insert(file.checksum, entry);
                 state.paused_until = None;
             }

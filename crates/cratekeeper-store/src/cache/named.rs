@@ -22,7 +22,7 @@ impl Store {
         let origin = Origin { store: self.clone(), file: key.into(), presence: Presence::Optional };
         let mut state = cache.0.state.lock();
         if state.index.peek(&key).is_none() && !state.fills.contains_key(&key) {
-            Fill::start(cache, &mut state, &origin, Some(content));
+            Fill::start(cache, &mut state, &origin, Some(content), None);
         }
     }
 

@@ -1,5 +1,7 @@
 //! Tests of the disk cache in front of a real S3 server. Their clock is paused, so waiting costs no time.
 
+mod prefetch;
+
 use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::ops::Range;

@@ -69,6 +69,8 @@ fn row(member: MemberStatus) -> NodeRow {
         release: member.release,
         lag: member.lag_entries,
         free_disk_bytes: member.free_disk_bytes,
+        cached_crates: member.cached_crates,
+        missing_crates: member.missing_crates,
         disk_bytes: None,
         certificate_expires_at_ms: member.certificate_expires_at_ms,
         ready: member.ready,

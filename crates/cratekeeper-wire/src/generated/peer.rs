@@ -1093,6 +1093,11 @@ pub struct Applied {
     /// Absent before release 0.7.
     #[prost(message, optional, tag = "11")]
     pub diagnosis: ::core::option::Option<Diagnosis>,
+    /// Crate versions that it has prefetched, and those that it lacks. Absent if it does not prefetch.
+    #[prost(uint64, optional, tag = "12")]
+    pub cached_crates: ::core::option::Option<u64>,
+    #[prost(uint64, optional, tag = "13")]
+    pub missing_crates: ::core::option::Option<u64>,
     /// Time of its clock, in milliseconds since 1970. Absent before release 0.3.
     #[prost(uint64, optional, tag = "20")]
     pub time_ms: ::core::option::Option<u64>,
@@ -1524,6 +1529,11 @@ pub struct MemberStatus {
     /// How far its clock is ahead of a quorum's. 0 for small differences.
     #[prost(sint64, tag = "18")]
     pub clock_offset_seconds: i64,
+    /// As in Applied.
+    #[prost(uint64, optional, tag = "19")]
+    pub cached_crates: ::core::option::Option<u64>,
+    #[prost(uint64, optional, tag = "20")]
+    pub missing_crates: ::core::option::Option<u64>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RemoveRequest {

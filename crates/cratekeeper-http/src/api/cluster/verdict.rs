@@ -280,6 +280,8 @@ mod tests {
             release: None,
             feature_level_max: None,
             free_disk_bytes: None,
+            cached_crates: None,
+            missing_crates: None,
             disk: DiskCondition::Working,
             diagnosis: Diagnosis::default(),
             config_hash: Some("same".to_owned()),

@@ -38,6 +38,7 @@ pub(super) fn settings(
         is_default_directory: configured.is_none(),
         directory: configured.unwrap_or(default),
         bytes_max: cache.bytes_max,
+        prefetch_crates: cache.prefetch_crates,
     })
 }
 
@@ -58,7 +59,7 @@ mod tests {
             ("/srv/node/state", false),
             ("/srv/other/../node", false),
         ] {
-            let cache = Cache { directory: Some(directory.to_owned()), bytes_max: None };
+            let cache = Cache { directory: Some(directory.to_owned()), ..Cache::default() };
             let validated = settings(&cache, Path::new("/srv/node"), None);
             assert_eq!(validated.is_ok(), is_valid, "{directory}");
         }
