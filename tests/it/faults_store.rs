@@ -43,7 +43,6 @@ async fn over_a_faulty_store(
         .balanced()
         .in_networks(bridge)
         .set("tarballs.timeout_seconds", 6)
-        .set("cache.prefetch_crates", false)
         // Downloads must meet the faults.
         .set("cache.prefetch_crates", false)
         .set("log.level", FAULT_LOG_LEVEL)

@@ -60,8 +60,6 @@ impl Site {
             .balanced()
             .store(if hangs.contains(&Hang::PackageDisk) { Store::Disk } else { s3.store() })
             .set("registry.read_access", "authenticated")
-            // New crates stand for uncached files.
-            .set("cache.prefetch_crates", false)
             // New crates stand for all uncached files.
             .set("cache.prefetch_crates", false)
             .set("upstream.crates-io", upstream.settings())
