@@ -117,10 +117,8 @@ async fn corrupt_and_unfinished_copies_are_never_served() {
     let s3 = S3Server::start(&scratch).await;
     let proxy = FaultyStore::in_front_of(&s3.endpoint(), Ipv4Addr::LOCALHOST).await;
     // The first copy must begin while the bucket stalls.
-    let setup = Setup::nodes(1)
-        .set("tarballs.timeout_seconds", 300)
-        .set("cache.prefetch_crates", false)
-        .set("cache.prefetch_crates", false);
+    let setup =
+        Setup::nodes(1).set("tarballs.timeout_seconds", 300).set("cache.prefetch_crates", false);
     let store = s3.store_at(proxy.endpoint());
     let mut cluster = setup.store(store).start_in(scratch).await;
     let (admin, package) = (cluster.admin(), large_crate("anvils"));
