@@ -4,20 +4,28 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Cargo, Client, Cluster, FORMATS, GoUpstream, IdentityProvider, ImageUpstream, MavenUpstream,
-    NO_TOKEN, Node, NpmPackage, NpmUpstream, Package, Setup, TestPackage, Upstream, Visitor,
-    gitlab_job, mirrored_crate_path, mirrored_index_path, mirroring_crates, sample_id,
-    sample_paths, small_image,
+    Cargo, Client, Cluster, FORMATS, FileServer, Gem, GemUpstream, GoUpstream, IdentityProvider,
+    ImageUpstream, MavenUpstream, NO_TOKEN, NpmPackage, NpmUpstream, Package, PypiUpstream, Setup,
+    TestPackage, Upstream, Visitor, Wheel, gitlab_job, mirrored_crate_path, mirrored_index_path,
+    mirroring_crates, sample_id, sample_paths, small_image,
 };
 use reqwest::Method;
 use serde_json::json;
 
-const STILL_WORK: &str = "Builds still work";
+use super::{CHANGE_ERROR, LIMIT_KEY, kill_others, prepare, setup};
+
 /// Two names of the same length, so that responses about them can be compared.
 const HIDDEN: &str = "lagoon";
 const FREE: &str = "vacant";
 /// Requests of builds, and the status that they need.
-const REQUESTS: [(&str, u16); 13] = [
+const REQUESTS: [(&str, u16); 20] = [
+    ("/pypi/simple/pad/", 200),
+    ("/pypi/files/pad/pad-1.0-py3-none-any.whl", 200),
+    ("/gems/versions", 200),
+    ("/gems/info/pad", 200),
+    ("/gems/gems/pad-1.0.gem", 200),
+    ("/upstream/debian/dists/stable/InRelease", 200),
+    ("/upstream/debian/pool/pad_1.0_all.deb", 200),
     ("/npm/pad", 200),
     ("/npm/pad/-/pad-1.0.0.tgz", 200),
     ("/maven/org/example/pad/maven-metadata.xml", 200),
@@ -39,6 +47,9 @@ struct Upstreams {
     maven: MavenUpstream,
     go: GoUpstream,
     images: ImageUpstream,
+    python: PypiUpstream,
+    gems: GemUpstream,
+    debian: FileServer,
 }
 
 impl Upstreams {
@@ -50,25 +61,34 @@ impl Upstreams {
             maven: MavenUpstream::start().await,
             go: GoUpstream::start().await,
             images: ImageUpstream::start().await,
+            python: PypiUpstream::start().await,
+            gems: GemUpstream::start().await,
+            debian: FileServer::start().await,
         };
         all.crates.add(&Package::new("pad", "1.0.0"));
         all.npm.add(&NpmPackage::new("pad", "1.0.0"));
         all.maven.publish("org.example:pad:1.0", &[]);
         all.go.publish("example.net/pad", "v1.0.0", &[]);
         all.images.add("library/pad", "1", &small_image(2));
+        all.python.add(&Wheel::new("pad", "1.0"));
+        all.gems.add(&Gem::new("pad", "1.0"));
+        all.debian.write("dists/stable/InRelease", "an index");
+        all.debian.write("pool/pad_1.0_all.deb", "a package");
         all
     }
 
     fn setup(&self) -> Setup {
         mirroring_crates(3, &self.crates)
             .set("packages.formats", [&["image"][..], &FORMATS].concat())
-            .set("packages.pypi_fallback", format!("{}/simple/", self.images.url()))
+            .set("upstream.pypi", self.python.settings())
+            .set("upstream.gems", self.gems.settings())
+            .set("upstream.debian", self.debian.settings(Some("apt")))
             .set("upstream.npm", self.npm.settings())
             .set("upstream.maven", self.maven.settings())
             .set("upstream.go", self.go.settings())
             .set("upstream.hub", self.images.settings())
             .set("registry.read_access", "authenticated")
-            .set("registry.reads_without_quorum_seconds", 7200)
+            .set(LIMIT_KEY, 7200)
     }
 }
 
@@ -87,7 +107,7 @@ async fn all_formats_can_be_read_and_nothing_can_be_changed() {
     read_everything(&reader).await;
     cluster.wait_converged().await;
 
-    cluster.nodes[1..].iter_mut().for_each(Node::kill);
+    kill_others(&mut cluster);
     cluster.nodes[0].stop().await;
     upstreams.crates.add(&Package::new("pad", "1.1.0"));
     upstreams.npm.add(&NpmPackage::new("pad", "1.1.0"));
@@ -99,11 +119,38 @@ async fn all_formats_can_be_read_and_nothing_can_be_changed() {
     let job = gitlab.job_token(gitlab_job(&gitlab, "acme/kit"), &cluster.public_url);
     reader.with_token(&job).download("kit", "1.0.0").await.expect_ok("a download of a job");
 
+    logins_and_lock_checks_work(&reader).await;
     hidden_packages_look_missing(&reader).await;
     no_client_gets_an_older_index(&reader).await;
     new_names_reach_no_upstream(&reader, &upstreams).await;
     cargo_fetches_but_cannot_publish(&cluster, reader.token()).await;
     administrators_only_get_the_status(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn fallbacks_continue_and_the_first_change_names_the_outage() {
+    let public = FileServer::start().await;
+    let setup = setup(3)
+        .set("packages.formats", vec!["pypi", "maven"])
+        .set("packages.pypi_fallback", format!("{}/simple/", public.url()))
+        .set("packages.maven_fallback", format!("{}/maven/", public.url()));
+    let mut cluster = setup.start().await;
+    prepare(&cluster, 1).await;
+    kill_others(&mut cluster);
+
+    let admin = cluster.admin_at(0).with_timeout(Duration::from_secs(60));
+    let yanked = admin.delete("/api/v1/crates/kept/1.0.0/yank").await;
+    assert!(yanked.status == 503 && yanked.text().contains(CHANGE_ERROR), "{}", yanked.text());
+
+    for (name, path, is_public) in [
+        ("simple/pad", "/pypi/simple/pad/", true),
+        ("pad-1.0.pom", "/maven/org/example/pad/1.0/pad-1.0.pom", true),
+        ("acme", "/pypi/simple/acme-kit/", false),
+        ("acme", "/maven/com/acme/kit/1.0/kit-1.0.pom", false),
+    ] {
+        admin.get(path).await.expect_status(404);
+        assert_eq!(public.has_seen(name), is_public, "{path}");
+    }
 }
 
 async fn publish_everything(admin: &Client) {
@@ -141,6 +188,17 @@ async fn read_everything(reader: &Client) {
     reader.image("hub/library/pad").assert_has("1", &small_image(2)).await;
 }
 
+async fn logins_and_lock_checks_work(reader: &Client) {
+    let password = json!({"password": reader.token()});
+    reader.post("/npm/-/v1/login", &json!({})).await.expect_status(404);
+    reader.put_json("/npm/-/user/org.couchdb.user:alice", &password).await.expect_ok("npm login");
+    reader.send(Method::POST, "/gems/api/v1/api_key", None).await.expect_ok("gem signin");
+
+    let locked = json!({"versions": [{"name": "kit", "version": "1.0.0"}]});
+    let proofs = reader.post("/api/v1/log/proofs", &locked).await.expect_ok("proofs").json();
+    assert!(proofs["entries"][0].is_object(), "{proofs}");
+}
+
 async fn hidden_packages_look_missing(reader: &Client) {
     for path in FORMATS.into_iter().flat_map(|format| sample_paths(format, HIDDEN)) {
         let hidden = reader.get(&path).await;
@@ -155,15 +213,24 @@ async fn hidden_packages_look_missing(reader: &Client) {
 
 async fn no_client_gets_an_older_index(reader: &Client) {
     let mirrored = mirrored_index_path("pad");
-    for (path, etag, status) in [
-        ("/index/3/k/kit", "\"99999-00\"", 503),
-        (mirrored.as_str(), "\"99999-00\"", 503),
-        ("/npm/@acme%2fkit", "\"99999-00\"", 503),
-        ("/npm/pad", "\"p1.99999-00\"", 503),
-        ("/gems/info/acme_kit", "\"00\"", 304),
+    for (path, etag) in [
+        ("/index/3/k/kit", "\"99999-00\""),
+        (mirrored.as_str(), "\"99999-00\""),
+        ("/npm/@acme%2fkit", "\"99999-00\""),
+        ("/npm/pad", "\"p1.99999-00\""),
     ] {
         let answer = reader.try_send(Method::GET, path, None, &[("if-none-match", etag)]).await;
-        assert_eq!(answer.expect("the node answers").status, status, "{path}");
+        answer.expect("the node answers").expect_status(503);
+    }
+
+    // Bundler keeps a longer file, and updates a shorter one.
+    for path in ["/gems/versions", "/gems/info/acme_kit", "/gems/info/pad"] {
+        for (range, statuses) in [("bytes=99999-", 304..=304), ("bytes=3-", 200..=206)] {
+            let headers = [("if-none-match", "\"ab\""), ("range", range)];
+            let answer = reader.try_send(Method::GET, path, None, &headers).await;
+            let status = answer.expect("the node answers").status;
+            assert!(statuses.contains(&status), "{path} {range}: {status}");
+        }
     }
 }
 
@@ -172,6 +239,7 @@ async fn new_names_reach_no_upstream(reader: &Client, upstreams: &Upstreams) {
     for path in [
         krate.as_str(),
         "/npm/unheard",
+        "/gems/info/unheard",
         "/pypi/simple/unheard/",
         "/maven/org/example/unheard/maven-metadata.xml",
         "/go/example.net/unheard/@v/list",
@@ -181,10 +249,12 @@ async fn new_names_reach_no_upstream(reader: &Client, upstreams: &Upstreams) {
         assert_eq!(answer.status, 503, "{path}: {}", answer.text());
     }
 
-    let Upstreams { crates, npm, maven, go, images } = upstreams;
+    let Upstreams { crates, npm, maven, go, images, python, gems, .. } = upstreams;
     assert_eq!(crates.file_requests("unheard") + npm.document_requests("unheard"), 0);
     assert!(!maven.files.has_seen("unheard") && !go.files.has_seen("unheard"));
-    assert!(!images.has_seen("unheard"));
+    assert!(
+        !images.has_seen("unheard") && !python.has_seen("unheard") && !gems.has_seen("unheard")
+    );
 }
 
 async fn cargo_fetches_but_cannot_publish(cluster: &Cluster, token: &str) {
@@ -197,7 +267,7 @@ async fn cargo_fetches_but_cannot_publish(cluster: &Cluster, token: &str) {
     let author = Cargo::new(&cluster.scratch, "author", &cluster.index(), token);
     let library = author.library("late", "1.0.0", "");
     let publish = ["publish", "--registry", "mine", "--no-verify", "--allow-dirty"];
-    author.refused(&library, &publish).await.says(&[STILL_WORK]);
+    author.refused(&library, &publish).await.says(&[CHANGE_ERROR]);
 }
 
 async fn administrators_only_get_the_status(cluster: &Cluster) {
@@ -212,7 +282,7 @@ async fn administrators_only_get_the_status(cluster: &Cluster) {
     let upload = admin.send(Method::POST, "/v2/acme/api/blobs/uploads/", None).await;
     let webhook = visitor.submit("/admin/webhooks", &[("test", "chat")]).await;
     for answer in [upload, webhook] {
-        assert!(answer.status == 503 && answer.text().contains(STILL_WORK), "{}", answer.text());
+        assert!(answer.status == 503 && answer.text().contains(CHANGE_ERROR), "{}", answer.text());
     }
 
     let status = admin.cluster().await.to_string();

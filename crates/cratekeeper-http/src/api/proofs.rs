@@ -5,20 +5,19 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{LogRestore, NamedVersion, ProvenEntry, VersionProofs, WantedProofs};
-use cratekeeper_cluster::{LogSince, ProvenVersions, SeenLog};
+use cratekeeper_cluster::{LogSince, ProvenVersions, ReadError, SeenLog};
 use cratekeeper_domain::{CanonicalName, CrateName, Timestamp, Version};
 use cratekeeper_services::app::App;
 use cratekeeper_wire::TreeHead;
 use cratekeeper_wire::checkpoint::{Checkpoint, encode_hash};
 use tokio::sync::Semaphore;
-use tokio::time::Instant;
 
 use crate::error::ApiError;
 use crate::limits::{PROOFS_BODY_BYTES_MAX, PROOFS_MAX};
 use crate::request::body::{IncomingBody, parse_json};
 use crate::request::caller::visibility_for;
-use crate::request::confirmed::ConfirmedCaller;
 use crate::request::extractors::KnownReader;
+use crate::request::lookup::try_catch_up;
 use crate::request::read_blocking::read_blocking;
 
 /// The log answers one request at a time. Those that wait for it must not take the turns of searches, because one soon after a start reads the rest
@@ -42,7 +41,7 @@ static TURN: Semaphore = Semaphore::const_new(1);
 )]
 pub(crate) async fn prove(
     State(app): State<Arc<App>>,
-    ConfirmedCaller(KnownReader(caller)): ConfirmedCaller<KnownReader>,
+    KnownReader(caller): KnownReader,
     body: IncomingBody,
 ) -> Result<Json<VersionProofs>, ApiError> {
     let wanted: WantedProofs = parse_json(&body.read_up_to(PROOFS_BODY_BYTES_MAX).await?)?;
@@ -53,8 +52,7 @@ pub(crate) async fn prove(
     }
     let seen = wanted.seen.as_deref().map(parse_seen).transpose()?;
     // The client may have the checkpoint from a node that is ahead of this one.
-    let deadline = Instant::now() + app.settings.request_timeout;
-    app.cluster.barrier(deadline).await?;
+    let is_current = try_catch_up(&app).await?;
     let turn = TURN.acquire().await;
     let proofs = read_blocking(&app, move |app| {
         // Held until the log is free again, even if the client has disconnected.
@@ -64,6 +62,11 @@ pub(crate) async fn prove(
             seen.as_ref().map(|seen| SeenLog { history: seen.history(), size: seen.head.size });
         let visibility = visibility_for(app, caller.as_ref());
         let proven = app.cluster.prove_versions(&versions, known, &visibility)?;
+        // Otherwise, a node that is only behind would look like a rewritten log.
+        if !is_current && seen.as_ref().is_some_and(|seen| proven.head.size < seen.head.size) {
+            return Err(ApiError::from(ReadError::Behind));
+        }
+
         let continuity = continuity(seen.as_ref().map(|seen| seen.head), proven.since.as_ref());
         metrics::counter!("cratekeeper_log_checks_total", "outcome" => continuity.label())
             .increment(1);

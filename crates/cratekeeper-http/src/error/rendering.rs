@@ -137,6 +137,16 @@ pub(crate) fn pass_on_throttling(response: &mut Response) {
     }
 }
 
+/// Appends a sentence to the message if the response is a 503.
+pub(crate) fn add_outage_note(response: &mut Response, note: &str) {
+    if let Some(Failure(error)) = response.extensions_mut().get_mut::<Failure>()
+        && let Some(error) = Arc::get_mut(error)
+        && error.status == StatusCode::SERVICE_UNAVAILABLE
+    {
+        error.sentence = format!("{}. {note}", error.sentence.trim_end_matches('.'));
+    }
+}
+
 /// Writes the body of every error response, including those of axum and tower, and logs internal errors.
 pub(crate) fn render(mut response: Response, request_id: &str, body: ErrorBody) -> Response {
     let status = response.status();

@@ -35,6 +35,7 @@ use crate::request::lookup::{package_parts, packages, read_access, try_catch_up}
 use crate::request::query::parameter;
 use crate::response::etag;
 use crate::response::protocol::is_list_of_gems;
+use crate::response::ranges::wanted_part;
 
 const TEXT: &str = "text/plain; charset=utf-8";
 const JSON: &str = "application/json";
@@ -115,12 +116,12 @@ enum IndexFile {
 }
 
 /// Answers with a file of the index. Old releases of Bundler require that its ETag is its MD5, which says nothing about its age. So if the client knows
-/// another file, this node first catches up with the others. Without a quorum, the client keeps its file, which may be the newer one.
+/// another file, this node first catches up with the others.
 async fn index_file(request: &PackageRequest, wanted: IndexFile) -> Result<Response, ApiError> {
     let mut found = render(request, &wanted).await?;
     let is_known = etag::matches(&request.headers, &found.etag);
     if request.headers.contains_key(IF_NONE_MATCH) && !is_known {
-        if !try_catch_up(&request.app).await? {
+        if !try_catch_up(&request.app).await? && has_longer_file(request, &found.bytes) {
             return Ok(not_modified());
         }
         found = render(request, &wanted).await?;
@@ -130,6 +131,11 @@ async fn index_file(request: &PackageRequest, wanted: IndexFile) -> Result<Respo
         IndexFile::Info(id) => read_access(&request.app, id),
     };
     Ok(answer(request, access, TEXT, found))
+}
+
+/// Bundler requests a range from the last byte that it has. Publishes make a file longer, so without a quorum, this shows which copy is newer.
+fn has_longer_file(request: &PackageRequest, ours: &[u8]) -> bool {
+    wanted_part(&request.headers, "", ours.len() as u64).is_err()
 }
 
 async fn render(request: &PackageRequest, wanted: &IndexFile) -> Result<Document, ApiError> {

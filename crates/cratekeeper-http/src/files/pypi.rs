@@ -27,7 +27,7 @@ use super::upload::{admit_any, publish, receive};
 use crate::error::{ApiError, found};
 use crate::request::body::IncomingBody;
 use crate::request::browser::is_browser;
-use crate::request::lookup::public_names::{check_redirect, is_left_to_public};
+use crate::request::lookup::public_names::is_left_to_public;
 use crate::request::lookup::visible_parts;
 use crate::response::protocol::is_python_upload;
 
@@ -170,7 +170,7 @@ async fn files_of(
     };
     match listed {
         Err(error) if error.is_missing() => match elsewhere(&request.app, id)? {
-            Some(url) => check_redirect(&request.app).and_then(|()| found(&url)),
+            Some(url) => found(&url),
             None => Err(error),
         },
         listed => listed.map(depends_on_accept),

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
-use cratekeeper_cluster::Delay;
+use cratekeeper_cluster::{Delay, ExecuteError};
 use cratekeeper_services::app::App;
 use tokio::time::{sleep, timeout};
 
-use crate::error::ApiError;
+use crate::error::{ApiError, add_outage_note};
 use crate::request::caller::unconfirmed;
 use crate::request::reading::only_reads;
 
@@ -19,15 +19,22 @@ use crate::request::reading::only_reads;
 const CLUSTER_API: &str = "/api/v1/cluster";
 /// A change does not wait here for a slow cluster, so that its upload can be stored in the meantime.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Requests to these paths look like changes, but are useful without a leader.
-const NEED_NO_QUORUM: [&str; 5] = [
+/// Prefixes of requests that look like changes, but are useful without a leader. Most are logins.
+const NEED_NO_QUORUM: [&str; 9] = [
+    "/api/v1/api_key",
     "/api/v1/cluster/snapshot",
     "/api/v1/trusted_publishing/tokens",
+    "/gems/api/v1/api_key",
     "/login/token",
     "/logout",
+    "/npm/-/user/",
+    // npm asks for a password only after the 404 for this.
+    "/npm/-/v1/login",
     "/v2/token",
 ];
-const NO_CHANGES: &str = "the registry cannot accept changes, because its nodes have no quorum. Builds still work with versions that were used here before. Nothing was changed; try again later";
+const BUILDS_WORK: &str = "Builds still work with versions that were used here before";
+const CUT_OFF: &str =
+    "this node is cut off from the others, so it probably lacks recent changes; try again";
 
 /// Returns whether this node serves reads only because of `registry.reads_without_quorum_seconds`.
 pub(crate) fn serves_without_quorum(app: &App) -> bool {
@@ -46,26 +53,42 @@ pub async fn confirmed_first(
 ) -> Response {
     let (cluster, path) = (&app.cluster, request.uri().path());
     let is_read = only_reads(request.method(), request.uri());
-    if !is_read && serves_without_quorum(app) && !NEED_NO_QUORUM.contains(&path) {
-        return ApiError::unavailable(NO_CHANGES).into_response();
-    }
-
+    let is_change = !is_read && !NEED_NO_QUORUM.iter().any(|prefix| path.starts_with(*prefix));
     let must_ask = !cluster.is_current() && !is_about_nodes(app, path);
     let may_wait = is_read && (must_ask || !cluster.knows_tokens_now());
 
     let answering = pin!(async {
+        // If the cluster is only slow, the change can still succeed.
+        if is_change && serves_without_quorum(app) && cluster.delay().is_none() {
+            return ApiError::from(ExecuteError::NoLeader).into_response();
+        }
         if must_ask && !is_read {
             let _ = timeout(CHANGE_TIMEOUT, cluster.wait_current()).await;
-        } else if must_ask && let Err(behind) = cluster.wait_current().await {
-            return ApiError::from(behind).into_response();
+        } else if must_ask && let Err(error) = wait_readable(app).await {
+            return error.into_response();
         }
         answer(request).await
     });
-    tokio::select! {
+    let mut response = tokio::select! {
         biased;
         Some(delay) = delay_at_deadline(app), if may_wait => ApiError::from(delay).into_response(),
         response = answering => response,
+    };
+
+    // Also for a change that arrived before this node noticed the outage.
+    if is_change && serves_without_quorum(app) {
+        add_outage_note(&mut response, BUILDS_WORK);
     }
+    response
+}
+
+async fn wait_readable(app: &App) -> Result<(), ApiError> {
+    let waited = app.cluster.wait_current().await;
+    // The wait can succeed on a node that has not caught up since its start.
+    if app.cluster.is_cut_off() {
+        return Err(ApiError::unavailable(CUT_OFF));
+    }
+    Ok(waited?)
 }
 
 /// A node that is cut off serves no packages, but its page **Cluster** must explain why.

@@ -13,7 +13,7 @@ use cratekeeper_mirror::public::work::UNPACKING;
 use cratekeeper_services::app::App;
 use http::header::IF_NONE_MATCH;
 
-use super::find;
+use super::{find, has_longer_file};
 use crate::error::{ApiError, not_modified};
 use crate::files::public::{self, Subject};
 use crate::files::request::PackageRequest;
@@ -48,7 +48,10 @@ pub(super) async fn info(
     let mut found = list().await?;
     let is_sent = found.as_ref().is_some_and(|it| it.status().is_success());
     if is_sent && request.headers.contains_key(IF_NONE_MATCH) {
-        if !try_catch_up(&request.app).await? {
+        if !try_catch_up(&request.app).await?
+            && let Some(ours) = Box::pin(public::list_bytes(request, Format::Gem, name)).await?
+            && has_longer_file(request, &ours)
+        {
             return Ok(Some(not_modified()));
         }
         found = list().await?;

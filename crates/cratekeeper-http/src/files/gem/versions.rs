@@ -16,7 +16,7 @@ use cratekeeper_services::app::{App, ReadAccess};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH, VARY};
 use http::{HeaderName, HeaderValue};
 
-use super::{TEXT, with_checksum};
+use super::{TEXT, has_longer_file, with_checksum};
 use crate::error::{ApiError, not_modified};
 use crate::files::documents::Document;
 use crate::files::request::PackageRequest;
@@ -55,7 +55,7 @@ pub(super) async fn answer(
     let mut list = current(request, mirror).await?;
     let is_known = |list: &List| etag::matches(&request.headers, &list.document.etag);
     if request.headers.contains_key(IF_NONE_MATCH) && !is_known(&list) {
-        if !try_catch_up(&request.app).await? {
+        if !try_catch_up(&request.app).await? && has_longer_file(request, &list.document.bytes) {
             return Ok(not_modified());
         }
         list = current(request, mirror).await?;

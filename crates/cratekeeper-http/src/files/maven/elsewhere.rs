@@ -15,7 +15,7 @@ use http::header::CONTENT_TYPE;
 use super::{other_repository, with_sha1};
 use crate::error::{ApiError, found};
 use crate::files::request::PackageRequest;
-use crate::request::lookup::public_names::{check_redirect, is_left_to_public};
+use crate::request::lookup::public_names::is_left_to_public;
 use crate::request::read_blocking::{not_prepared, read_blocking};
 
 /// Call it after this node has caught up, because otherwise a public artifact could replace a new private one.
@@ -39,7 +39,6 @@ pub(super) async fn find(
     }
     match public {
         Some(public) if is_public(request, repository, path)? => {
-            check_redirect(&request.app)?;
             // As the client has encoded it.
             let sent = request.uri.path();
             let (_, encoded) = Repository::split(sent.strip_prefix("/maven/").unwrap_or(sent));

@@ -8,7 +8,6 @@ use cratekeeper_services::app::App;
 
 use super::visible_parts;
 use crate::error::ApiError;
-use crate::request::contact::serves_without_quorum;
 
 /// Like [`visible_parts`], for clients that would get a public package with the same name if there is none here.
 pub(crate) fn served(
@@ -46,16 +45,6 @@ pub(crate) fn must_not_be_removed(
         "version {version} of {} was removed by an administrator; use another version",
         id.in_words()
     )))
-}
-
-/// Fails if this node may have missed that a name has become ours. A redirect would then cause dependency confusion.
-pub(crate) fn check_redirect(app: &App) -> Result<(), ApiError> {
-    if serves_without_quorum(app) || app.cluster.is_cut_off() {
-        return Err(ApiError::unavailable(
-            "cannot redirect to the public registry: without a quorum, this node cannot tell whether the name is private. Try again later",
-        ));
-    }
-    Ok(())
 }
 
 /// Returns whether clients must get a package from a public registry, because the name is not ours. The package may exist and be hidden, or have no
