@@ -111,11 +111,19 @@ async fn a_revocation_names_the_members_that_lack_it() {
         admin.delete(&format!("/api/v1/tokens/{id}")).await.expect_ok("the revocation")
     };
     wait_until("all members keep up", async || revoke().await.header(HEADER).is_none()).await;
+    admin.publish(&Package::new("flawed", "1.0.0")).await.expect_ok("a publish");
 
     cluster.nodes[2].kill();
     let lost = cluster.nodes[2].name.as_str();
     assert_eq!(revoke().await.header(HEADER), Some(lost));
     assert_eq!(admin.create_account("bob", "reader").await.header(HEADER), None);
+
+    let releases = json!([{"id": "flawed", "version": "1.0.0"}]);
+    let withdrawal = json!({"id": "0123456789abcdef", "action": "yank", "reason": "a flaw", "releases": releases});
+    for attempt in ["a withdrawal", "its repetition"] {
+        let answer = admin.post("/api/v1/recall", &withdrawal).await.expect_ok(attempt);
+        assert_eq!(answer.header(HEADER), Some(lost), "{attempt}");
+    }
 
     let warning = format!("have not confirmed the change: {lost}.");
     let printed = cluster.cli("account disable bob").succeeds().await.stderr;
@@ -125,4 +133,9 @@ async fn a_revocation_names_the_members_that_lack_it() {
     visitor.submit("/admin/accounts/alice", &[("change", "disable")]).await.expect_status(303);
     let page = visitor.get("/admin/accounts/alice").await.text();
     assert!(page.contains(&warning), "{page}");
+
+    let cookies = format!("cratekeeper-session={}; {HEADER}=forged,{lost}", cluster.admin_token);
+    let headers = [("accept", "text/html"), ("cookie", cookies.as_str())];
+    let page = admin.try_send(reqwest::Method::GET, "/me", None, &headers).await.unwrap().text();
+    assert!(page.contains(&warning) && !page.contains("forged"), "{page}");
 }

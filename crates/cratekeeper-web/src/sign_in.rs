@@ -18,7 +18,6 @@ use cratekeeper_domain::{Credential, SessionCommand, TokenText};
 use cratekeeper_http::error::{ApiError, found, see_other};
 use cratekeeper_http::request::caller::Caller;
 use cratekeeper_http::request::cookies::{self, TOKEN_SECONDS};
-use cratekeeper_http::request::lacking_members;
 use cratekeeper_pages::{Frame, RefusedForm, SignedOutPage};
 use cratekeeper_services::app::App;
 use cratekeeper_services::authentication::sign_in::SignInSettings;
@@ -122,12 +121,8 @@ pub(super) async fn end_session(visit: &Visit) -> Option<Option<u64>> {
     let request = Request::new(caller.actor(), command);
     let deadline = Instant::now() + END_TIMEOUT;
     match visit.app.cluster.execute(request, deadline).await {
-        Ok(outcome) => {
-            lacking_members::note(&visit.app, outcome.sequence).await;
-            Some(None)
-        }
         // A session that is rejected has ended.
-        Err(ExecuteError::Rejected(_)) => Some(None),
+        Ok(_) | Err(ExecuteError::Rejected(_)) => Some(None),
         Err(error) => {
             tracing::warn!(login = %session.login, %error, "cannot end a session, so it stays open until it expires");
             Some(Some(session.expires_at_ms))

@@ -172,6 +172,7 @@ impl Visit {
 
     /// Returns a warning if members lack what the visitor has just revoked, denied or removed.
     fn lacking_warning(&self) -> Option<&str> {
+        self.signed_in()?;
         let members = lacking_members::for_page(&self.app, &self.headers)?;
         let warning = || cratekeeper_api::lacking_members::warning(&members);
         Some(self.lacking_warning.get_or_init(warning).as_str())

@@ -86,6 +86,12 @@ impl Cluster {
         self.node.is_leader()
     }
 
+    /// Names of all members, as far as this node knows.
+    pub fn member_names(&self) -> Vec<String> {
+        let Some(member) = self.node.member() else { return Vec::new() };
+        member.members().into_iter().map(|(_, at)| at.name).collect()
+    }
+
     /// True if there is no other member that could serve instead.
     pub fn is_alone(&self) -> bool {
         self.node.member().is_none_or(|member| member.members().len() < 2)

@@ -28,7 +28,9 @@ impl Command {
             )
             | Command::Ownership(_, OwnershipCommand::RemoveOwners(_))
             | Command::Policy(
-                PolicyCommand::SetRules { .. } | PolicyCommand::ChangeDenials { .. },
+                PolicyCommand::SetRules { .. }
+                | PolicyCommand::ChangeDenials { .. }
+                | PolicyCommand::Import { .. },
             )
             | Command::Crate(
                 CrateCommand::RemoveVersion { .. } | CrateCommand::RemoveDocs { .. },

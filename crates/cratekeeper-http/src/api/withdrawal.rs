@@ -7,6 +7,7 @@ mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::Json;
 use axum::extract::State;
@@ -71,12 +72,16 @@ pub async fn carry_out(
         id: WithdrawalId::parse(&withdrawal.id)?,
         action: withdrawal.action,
         reason: withdrawal.reason.trim(),
+        sequence: AtomicU64::new(0),
     };
     if work.action.withdraws() {
         validate_reason(work.reason)?;
     }
     let packages = by_package(&withdrawal.releases)?;
     work.catch_up().await?;
+    // A repeated withdrawal executes no command, but members may still lack the first one.
+    work.sequence.store(*app.cluster.sequence().borrow(), Ordering::Relaxed);
+
     let mut findings = BTreeMap::new();
     for (id, releases) in packages {
         let versions: Vec<&str> = releases.iter().map(|it| it.version.as_str()).collect();
@@ -86,6 +91,10 @@ pub async fn carry_out(
         };
         findings.extend(releases.into_iter().zip(found));
     }
+    if work.action.withdraws() {
+        lacking_members::note(app, work.sequence.load(Ordering::Relaxed)).await;
+    }
+
     let reports = withdrawal.releases.iter().filter_map(|release| {
         let Finding(outcome, detail) = findings.remove(release)?;
         Some(ReleaseReport {
@@ -123,6 +132,8 @@ struct Work<'a> {
     id: WithdrawalId,
     action: WithdrawalAction,
     reason: &'a str,
+    /// The newest event that a member needs for this withdrawal.
+    sequence: AtomicU64,
 }
 
 impl Work<'_> {
@@ -147,9 +158,7 @@ impl Work<'_> {
         };
         match self.app.cluster.execute(request, self.deadline()).await {
             Ok(executed) => {
-                if self.action.withdraws() {
-                    lacking_members::note(self.app, executed.sequence).await;
-                }
+                self.sequence.fetch_max(executed.sequence, Ordering::Relaxed);
                 Ok(Ok(executed))
             }
             Err(ExecuteError::Rejected(it)) if it.kind != RejectionKind::Unauthenticated => {

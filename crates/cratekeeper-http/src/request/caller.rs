@@ -187,7 +187,9 @@ impl Caller {
     /// Sends a request to the leader, and waits for its outcome.
     async fn submit(&self, request: Request) -> Result<CommandOutcome, ApiError> {
         let deadline = Instant::now() + self.app.settings.publish_deadline;
-        let restricts = request.command.can_restrict_reads();
+        // Each CI job ends its own session, and no one would read a warning about that.
+        let ends_job = matches!(request.command, Command::Session(_)) && self.is_job();
+        let restricts = request.command.can_restrict_reads() && !ends_job;
         let outcome = self.app.cluster.execute(request, deadline).await?;
         if restricts {
             lacking_members::note(&self.app, outcome.sequence).await;
