@@ -144,7 +144,9 @@ pub(crate) async fn publish_public_crates() {
     let upstream = Client::new("http://images.example.com", token.trim());
     for name in ["harmless", "harmful"] {
         if upstream.index_lines(name).await.is_empty() {
-            upstream.publish(&Package::new(name, "1.0.0")).await.expect_ok(name);
+            // Another scenario may publish it at the same time.
+            let answer = upstream.publish(&Package::new(name, "1.0.0")).await;
+            assert_eq!(upstream.index_lines(name).await.len(), 1, "{}", answer.text());
         }
     }
 }
