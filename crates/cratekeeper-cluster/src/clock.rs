@@ -27,23 +27,46 @@ pub(crate) fn offset_seconds(clock_ms: u64, agreed_ms: u64) -> i64 {
 
 /// The time of a quorum, as this node last learned it. It advances with the monotonic clock.
 #[derive(Debug, Default)]
-pub(crate) struct QuorumClock(Mutex<Option<(u64, Instant)>>);
+pub(crate) struct QuorumClock(Mutex<Option<Reading>>);
+
+#[derive(Debug, Clone, Copy)]
+struct Reading {
+    time_ms: u64,
+    at: Instant,
+    is_estimate: bool,
+}
+
+impl Reading {
+    fn now_ms(self) -> Option<u64> {
+        let age = self.at.elapsed();
+        (age < AGREED_FOR).then(|| self.time_ms.saturating_add(millis(age)))
+    }
+}
 
 impl QuorumClock {
     pub(crate) fn set(&self, time_ms: Option<u64>) {
-        *self.0.lock() = time_ms.map(|time_ms| (time_ms, Instant::now()));
+        let at = Instant::now();
+        *self.0.lock() = time_ms.map(|time_ms| Reading { time_ms, at, is_estimate: false });
+    }
+
+    /// Takes over before the time from a leader expires. An estimate can jump with the clock of this node, so it never counts as agreed.
+    pub(crate) fn set_estimate(&self, time_ms: u64) {
+        let mut reading = self.0.lock();
+        if reading.is_none_or(|it| it.is_estimate || AGREED_FOR / 2 <= it.at.elapsed()) {
+            *reading = Some(Reading { time_ms, at: Instant::now(), is_estimate: true });
+        }
     }
 
     pub(crate) fn agreed_ms(&self) -> Option<u64> {
-        let (time_ms, at) = (*self.0.lock())?;
-        let age = at.elapsed();
-        (age < AGREED_FOR).then(|| time_ms.saturating_add(millis(age)))
+        let reading = *self.0.lock();
+        reading.filter(|it| !it.is_estimate)?.now_ms()
     }
 
     /// Returns the time of this node, unless it differs from that of a quorum.
     pub(crate) fn now_ms(&self) -> u64 {
         let own_ms = now_ms();
-        let other = self.agreed_ms().filter(|agreed| differ(own_ms, *agreed));
+        let reading = *self.0.lock();
+        let other = reading.and_then(Reading::now_ms).filter(|other| differ(own_ms, *other));
         other.unwrap_or(own_ms)
     }
 }
@@ -116,6 +139,18 @@ mod tests {
         assert_eq!(agreed(NOW, &[Some(NOW + 60_000)], 2), Some(NOW));
         assert_eq!(agreed(NOW, &[], 3), None, "no quorum has reported yet");
         assert_eq!(agreed(NOW, &[None], 3), Some(NOW), "an older release");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_estimate_never_replaces_a_recent_time_or_counts_as_agreed() {
+        let clock = QuorumClock::default();
+        clock.set(Some(NOW));
+        clock.set_estimate(2 * NOW);
+        assert_eq!((clock.now_ms(), clock.agreed_ms()), (NOW, Some(NOW)));
+
+        advance(AGREED_FOR / 2).await;
+        clock.set_estimate(2 * NOW);
+        assert_eq!((clock.now_ms(), clock.agreed_ms()), (2 * NOW, None));
     }
 
     #[tokio::test(start_paused = true)]

@@ -11,7 +11,7 @@ use super::{
     INDEX_FILE, LIMIT_KEY, STOPS_WITHIN, assert_keep_serving, assert_keeps_refusing, kill_others,
     prepare, read, restart, setup, wait_refusing, wait_serving_without_quorum,
 };
-use crate::operator_mistakes::{copy, kill_all, publish, refuses};
+use crate::operator_mistakes::{copy, kill_all, publish, refuses, wait_reason};
 
 async fn lose_quorum(cluster: &mut Cluster) {
     prepare(cluster, 1).await;
@@ -41,6 +41,7 @@ async fn reads_end_at_the_limit() {
 
     cluster.jump(4 * HOUR);
     wait_refusing(&cluster).await;
+    wait_reason(&cluster, 0, &[LIMIT_KEY, "have passed"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -37,6 +37,7 @@ impl Node {
         match history::chain_at(&self.state.live(), theirs.sequence) {
             Ok(Some(ours)) if ours == theirs.chain => true,
             Ok(ours) => {
+                self.erase_confirmation();
                 self.fail(Failure::Refused(differs(
                     leader,
                     theirs.sequence,

@@ -223,7 +223,8 @@ impl Health {
 
     /// Records that this node has applied everything acknowledged before `asked`.
     pub(crate) fn note_confirmed(&self, asked: Instant) {
-        self.confirmed.send_replace(Some(asked));
+        // Several tasks ask, and their answers can overtake each other.
+        self.confirmed.send_modify(|confirmed| *confirmed = Some(asked).max(*confirmed));
     }
 
     /// True if a quorum has confirmed the state on this node in the last seconds.

@@ -99,6 +99,9 @@ impl Node {
         }
         if recorded.is_some() {
             self.note_newest_copy();
+        } else {
+            // This may be an older copy, and the next start would find the record that it writes now.
+            self.erase_confirmation();
         }
 
         let recorded = recorded.unwrap_or_else(|| Progress::new(identity.node));

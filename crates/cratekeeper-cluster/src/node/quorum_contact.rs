@@ -193,7 +193,7 @@ impl JoinedNode {
 
 impl Node {
     /// True if this node has applied everything that it knows to be in the log of a quorum.
-    fn has_applied_known_commits(&self, member: &JoinedNode) -> bool {
+    pub(super) fn has_applied_known_commits(&self, member: &JoinedNode) -> bool {
         let committed = LogIndex::from(member.raft.metrics().borrow_watched().cluster_committed);
         committed.max(self.host.lease.highest_read_index()) <= self.state.applied()
     }

@@ -30,18 +30,24 @@ impl Node {
             "this node is not draining",
             "this node is draining",
         )];
-        checks.extend(self.cut_off().map(|why| check("contact", false, "", &why.to_string())));
         match self.member() {
             None => checks.push(self.why_not_in_a_cluster()),
             Some(member) => checks.extend(self.checks_of(member)),
         }
+
+        // The first failed check names the cause, such as a disk or DNS, so being cut off must not hide it.
+        let failed = checks.iter().find(|check| !check.passed).map(|check| check.found.clone());
+        let cut_off = self.cut_off().map(|why| why.to_string());
+        checks.extend(cut_off.as_deref().map(|why| check("contact", false, "", why)));
+
         let write = self.write_check();
-        let failed = checks.iter().find(|check| !check.passed);
-        let ready = failed.is_none();
-        let reason = match failed {
-            Some(failed) => failed.found.clone(),
-            None if write.passed => "ready".to_owned(),
-            None => format!("ready for reads; {}", write.found),
+        let ready = failed.is_none() && cut_off.is_none();
+        let outage = if ready { None } else { cut_off.or_else(|| self.why_quorum_is_needed()) };
+        let reason = match (failed, outage) {
+            (Some(failed), Some(outage)) => format!("{failed}; {outage}"),
+            (Some(why), None) | (None, Some(why)) => why,
+            (None, None) if write.passed => "ready".to_owned(),
+            (None, None) => format!("ready for reads; {}", write.found),
         };
         let write_ready = ready && write.passed;
         checks.push(write);
@@ -236,7 +242,7 @@ impl Node {
         const UNKNOWN: &str = "so it does not know which tokens are valid";
         let (passed, found) = if self.health.knows_tokens_now() {
             (true, "this node knows which tokens are valid".to_owned())
-        } else if let Some(left) = self.reads_without_quorum_left() {
+        } else if let Some(left) = self.ready_without_quorum_left() {
             let seconds = left.as_secs();
             (true, format!("this node accepts tokens without a quorum for {seconds} more seconds"))
         } else if let Some(delay) = self.delay() {
@@ -277,7 +283,7 @@ impl Node {
         if let Some(missing) = self.missing_voters() {
             return no(&format!("no contact with a quorum: {missing}"));
         }
-        if self.expects_no_leader() {
+        if self.expects_no_leader() || self.reads_without_quorum_left().is_some() {
             return no("no contact with a quorum");
         }
         let Some((leader, _)) = member.leader() else {

@@ -15,6 +15,7 @@ use tokio::time::{Instant, timeout};
 
 use self::allowance::{Allowance, Moment};
 use self::record::{QuorumRecord, RecordWatch};
+use crate::api::Failure;
 use crate::node::Node;
 use crate::node::shared_store::StoreUse;
 
@@ -29,9 +30,13 @@ pub(crate) enum CutOff {
     )]
     FromQuorum,
     #[error(
-        "this node is cut off: it has no leader, and the file CLUSTER in the blob storage is missing or has another owner. Check whether the registry was restored elsewhere"
+        "this node is cut off: it has no leader, and the blob storage has no file CLUSTER. If it was emptied, refill it with `cratekeeper restore --packages-only`, and restore the quorum"
     )]
-    FromStore,
+    NoClaim,
+    #[error(
+        "this node is cut off: it has no leader, and the file CLUSTER in the blob storage is that of another registry or of a refill. If the registry was restored elsewhere, stop this node. Otherwise, restore the quorum"
+    )]
+    OtherClaim,
 }
 
 /// The last confirmation, and what this node has learned since.
@@ -56,6 +61,7 @@ impl WithoutQuorum {
 /// Starts the tasks. Call this before anything can confirm the node.
 pub(super) fn start(node: &Arc<Node>) {
     if node.options.reads_without_quorum.is_zero() {
+        // Without the setting, nothing would erase the file when the node is cut off.
         saving::remove(node);
     } else {
         let allowance = saving::load(node);
@@ -72,7 +78,7 @@ impl Node {
         self.health.note_confirmed(asked);
         let renews = !self.options.reads_without_quorum.is_zero()
             && self.health.has_caught_up()
-            && !self.uses_other_store();
+            && !self.is_disqualified();
         let renewed =
             renews.then(|| Allowance::new(asked, self.state.clock.now_ms(), Moment::now()));
 
@@ -94,13 +100,24 @@ impl Node {
         self.without_quorum.lock().allowance = None;
     }
 
+    /// Like `forfeit_allowance`, but also before the file is loaded, or right before the process exits.
+    pub(super) fn erase_confirmation(&self) {
+        self.forfeit_allowance();
+        saving::remove(self);
+    }
+
     /// See `Cluster::knows_tokens_now`.
     pub(crate) fn knows_tokens_now(&self) -> bool {
         self.health.knows_tokens_now() || self.reads_without_quorum_left().is_some()
     }
 
-    /// See `Cluster::reads_without_quorum_left`.
+    /// See `Cluster::reads_without_quorum_left`. From the first heartbeat on, requests wait for the leader instead.
     pub(crate) fn reads_without_quorum_left(&self) -> Option<Duration> {
+        self.ready_without_quorum_left().filter(|_| self.lease().is_silent())
+    }
+
+    /// Also covers the time between that heartbeat and the confirmation, so that readiness has no gap.
+    pub(super) fn ready_without_quorum_left(&self) -> Option<Duration> {
         let limit = self.options.reads_without_quorum;
         if limit.is_zero() || (self.health.has_quorum() && self.health.knows_tokens_now()) {
             return None;
@@ -112,10 +129,36 @@ impl Node {
         self.without_quorum.lock().left(limit)
     }
 
-    /// A quorum that has lost its data no longer counts, because it can never confirm this node.
+    /// A quorum that has lost its data no longer counts, because it can never confirm this node. But while the record changes, a quorum
+    /// exists, and empty nodes have only taken its old addresses.
     pub(crate) fn cut_off(&self) -> Option<CutOff> {
-        let cut_off = self.without_quorum.lock().cut_off;
-        cut_off.filter(|why| *why == CutOff::FromStore || !self.is_quorum_lost())
+        let (why, may_be_changing) = {
+            let state = self.without_quorum.lock();
+            (state.cut_off?, state.watch.is_recent(Instant::now()) && !state.watch.is_still())
+        };
+        (why != CutOff::FromQuorum || may_be_changing || !self.is_quorum_lost()).then_some(why)
+    }
+
+    /// Explains why a node with the setting and without a leader does not serve.
+    pub(super) fn why_quorum_is_needed(&self) -> Option<String> {
+        let limit = self.options.reads_without_quorum;
+        let is_alone = self.member().is_some() && self.lease().is_silent();
+        if limit.is_zero() || !is_alone || self.health.has_quorum() {
+            return None;
+        }
+
+        let has_level = self.quorum_record_name().is_some();
+        let state = self.without_quorum.lock();
+        let why = match state.allowance {
+            None => "it has no valid confirmation by a leader",
+            Some(_) if !has_level => "the feature level is too low",
+            Some(allowance) if allowance.left(limit, Moment::now()).is_none() => {
+                "registry.reads_without_quorum_seconds have passed"
+            }
+            Some(_) if state.watch.is_recent(Instant::now()) => return None,
+            Some(_) => "it must first read the file CLUSTER and the quorum record in blob storage",
+        };
+        Some(format!("it cannot serve without a quorum, because {why}"))
     }
 
     /// True if requests should fail instead of waiting for a leader.
@@ -125,9 +168,13 @@ impl Node {
             && self.delay().is_none()
     }
 
-    /// True if the leader's quorum record would never appear in this node's blob storage.
-    fn uses_other_store(&self) -> bool {
-        matches!(self.health.store(), StoreUse::Different { .. })
+    /// True if this node is being removed, must not start again, or would never see the leader's quorum record in its blob storage.
+    fn is_disqualified(&self) -> bool {
+        let is_refused = matches!(*self.failure.borrow(), Some(Failure::Refused(_)));
+        is_refused
+            || self.is_leaving()
+            || self.member().is_some_and(|member| member.network.is_refused())
+            || matches!(self.health.store(), StoreUse::Different { .. })
     }
 
     /// Returns `None` while a leader of an older release is possible, which would write no record.

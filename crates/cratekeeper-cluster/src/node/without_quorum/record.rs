@@ -44,7 +44,7 @@ impl QuorumRecord {
 /// What a node has seen of the record since its last confirmation.
 #[derive(Debug, Default)]
 pub(super) struct RecordWatch {
-    /// When the first and the last successful read began.
+    /// When the first and the last read began that have returned `record`.
     reads: Option<(Instant, Instant)>,
     record: Option<QuorumRecord>,
     changes: u32,
@@ -54,6 +54,7 @@ impl RecordWatch {
     pub(super) fn note(&mut self, record: Option<QuorumRecord>, began: Instant) {
         if self.reads.is_some() && record != self.record {
             self.changes = self.changes.saturating_add(1);
+            self.reads = None;
         }
         self.reads = Some((self.reads.map_or(began, |(first, _)| first), began));
         self.record = record;
@@ -67,7 +68,8 @@ impl RecordWatch {
         self.reads.is_some_and(|(_, last)| now <= last + READ_VALID_FOR)
     }
 
-    pub(super) fn is_long_enough(&self) -> bool {
+    /// True if a living leader would have changed the record by now.
+    pub(super) fn is_still(&self) -> bool {
         self.reads.is_some_and(|(first, last)| first + WATCH_MIN <= last)
     }
 }
@@ -106,9 +108,18 @@ mod tests {
 
         watch.note(None, start);
         assert!(watch.is_recent(after(10)) && !watch.is_recent(after(11)));
-        assert!(!watch.is_long_enough());
+        assert!(!watch.is_still());
 
         watch.note(None, after(5));
-        assert!(watch.is_recent(after(11)) && watch.is_long_enough());
+        assert!(watch.is_recent(after(11)) && watch.is_still());
+    }
+
+    #[test]
+    fn a_change_of_the_record_restarts_the_wait() {
+        let (mut watch, start) = (RecordWatch::default(), Instant::now());
+        for (seconds, counter, is_still) in [(0, 1, false), (5, 2, false), (10, 2, true)] {
+            watch.note(Some(record(counter)), start + Duration::from_secs(seconds));
+            assert_eq!(watch.is_still(), is_still, "{seconds}");
+        }
     }
 }

@@ -15,8 +15,8 @@ use crate::node::{Node, checked_json};
 use crate::store::write_durably;
 
 const FILE_NAME: &str = "CONFIRMED";
-/// Time between two saves while entries are applied. A power cut can take those since the last save.
-const BUSY_INTERVAL: Duration = Duration::from_secs(1);
+/// Time between two syncs of the state while entries are applied. A power cut can take those since the last one.
+const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Serialize, Deserialize)]
 struct ConfirmedFile {
@@ -38,7 +38,7 @@ pub(super) fn load(node: &Node) -> Option<Allowance> {
     Allowance::restore(file.allowance, Moment::now()).filter(|_| fits)
 }
 
-/// For a node without the setting, which would not erase the file when it is cut off.
+/// Unlike a write, this also works on a full disk.
 pub(super) fn remove(node: &Node) {
     if let Err(error) = fs::remove_file(node.options.data_dir.join(FILE_NAME))
         && error.kind() != io::ErrorKind::NotFound
@@ -49,40 +49,52 @@ pub(super) fn remove(node: &Node) {
 
 /// The only writer, so that no late write can bring back an erased confirmation.
 pub(super) async fn keep_saving(node: Arc<Node>) {
-    let (mut saved_at, mut saved_index) = (Instant::now(), LogIndex::default());
-    let (mut had_allowance, mut has_failed) = (None, false);
+    let (mut saved_at, mut synced_at) = (Instant::now(), Instant::now());
+    let (mut synced_index, mut had_allowance, mut has_failed) = (LogIndex::default(), None, false);
     while node.runs_after(TICK).await {
         // In this order, the index covers the confirmation.
         let allowance = node.without_quorum.lock().allowance;
         let applied = node.state.applied();
-        let interval = if applied == saved_index { SAVE_INTERVAL } else { BUSY_INTERVAL };
-        let is_due = (allowance.is_some() || has_failed) && interval <= saved_at.elapsed() + TICK;
-        if !is_due && had_allowance == Some(allowance.is_some()) {
-            continue;
-        }
+        let is_old = SAVE_INTERVAL <= saved_at.elapsed() + TICK;
+        let must_save = had_allowance != Some(allowance.is_some())
+            || (is_old && (allowance.is_some() || has_failed));
+        let is_unsynced = allowance.is_some() && applied != synced_index;
 
-        (saved_at, saved_index) = (Instant::now(), applied);
-        had_allowance = Some(allowance.is_some());
-        let saving = Arc::clone(&node);
-        let result = spawn_blocking(move || save(&saving, allowance, applied)).await;
-        let result = result.unwrap_or_else(|error| Err(io::Error::other(error)));
-        if !has_failed && let Err(error) = &result {
-            tracing::warn!(%error, "cannot write the file {FILE_NAME}; after a restart, this node may need a quorum to serve");
+        if must_save {
+            (saved_at, had_allowance) = (Instant::now(), Some(allowance.is_some()));
+            let saving = Arc::clone(&node);
+            let result = spawn_blocking(move || {
+                // An outdated file would hide the time since then, or that the node was cut off.
+                save(&saving, allowance, applied).inspect_err(|_| remove(&saving))
+            });
+            let result = result.await.unwrap_or_else(|error| Err(io::Error::other(error)));
+            if !has_failed && let Err(error) = &result {
+                tracing::warn!(%error, "cannot write the file {FILE_NAME}; after a restart, this node needs a quorum to serve");
+            }
+            has_failed = result.is_err();
+        } else if is_unsynced && SYNC_INTERVAL <= synced_at.elapsed() {
+            (synced_at, synced_index) = (Instant::now(), applied);
+            let syncing = Arc::clone(&node);
+            // The next save syncs again, and reports a failure.
+            let _ = spawn_blocking(move || sync_state(&syncing)).await;
         }
-        has_failed = result.is_err();
     }
 }
 
 fn save(node: &Node, allowance: Option<Allowance>, applied: LogIndex) -> io::Result<()> {
     let path = node.options.data_dir.join(FILE_NAME);
-    let Some(allowance) = allowance else { return write_durably(&path, b"") };
-
-    // Without a leader, a restarted node does not know which entries of its log it may apply again.
-    node.state.live().raw().flush_wal(true).map_err(io::Error::other)?;
+    let write = |text: &str| node.health.writes.watch(|| write_durably(&path, text.as_bytes()));
+    let Some(allowance) = allowance else { return write("") };
+    sync_state(node)?;
 
     let (history, _) = node.installation().map_err(io::Error::other)?;
     let incarnation = node.file.lock().incarnation.clone();
     let allowance = allowance.save(Moment::now());
-    let text = checked_json::encode(&ConfirmedFile { incarnation, history, applied, allowance })?;
-    write_durably(&path, text.as_bytes())
+    write(&checked_json::encode(&ConfirmedFile { incarnation, history, applied, allowance })?)
+}
+
+/// Without a leader, a restarted node does not know which entries of its log it may apply again.
+fn sync_state(node: &Node) -> io::Result<()> {
+    let live = node.state.live();
+    node.health.writes.watch(|| live.raw().flush_wal(true)).map_err(io::Error::other)
 }

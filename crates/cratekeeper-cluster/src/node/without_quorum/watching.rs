@@ -15,19 +15,32 @@ use crate::node::{JoinedNode, Node, checked_json};
 
 /// Ticks without a leader before each look. They are counted, so that a process that was paused first listens for its leader.
 const TICKS_PER_LOOK: u32 = 4;
+/// Ticks for which a node may hear a leader, and lack its changes. The record names such a node as present, so it would not stop it.
+const LAGGING_TICKS_MAX: u32 = 12;
 
 pub(super) async fn keep_watching(node: Arc<Node>) {
     let Some(member) = node.member() else { return };
-    let (mut ticks, mut last_confirmations, mut served) = (0, 0, false);
+    let (mut ticks, mut lagging_ticks) = (0, 0);
+    let (mut last_confirmations, mut served) = (0, false);
     while node.runs_after(TICK).await {
         let confirmations = node.without_quorum.lock().confirmations;
-        let is_alone = node.lease().is_silent() && confirmations == last_confirmations;
-        last_confirmations = confirmations;
-        ticks = if is_alone { ticks + 1 } else { 0 };
+        if confirmations != last_confirmations {
+            (last_confirmations, ticks, lagging_ticks) = (confirmations, 0, 0);
+        } else if node.lease().is_silent() {
+            ticks += 1;
+        } else {
+            ticks = 0;
+            lagging_ticks += u32::from(!node.has_applied_known_commits(member));
+        }
 
-        if member.network.is_refused() || node.uses_other_store() {
+        if lagging_ticks > LAGGING_TICKS_MAX || node.is_disqualified() {
             node.forfeit_allowance();
         }
+        // The node became leaderless while the quorum seemed to have lost its data.
+        if node.cut_off().is_some() && node.lease().permits_reads() {
+            node.lease().revoke();
+        }
+
         if ticks == TICKS_PER_LOOK {
             ticks = 0;
             if let Err(why) = look(&node, member, confirmations).await {
@@ -46,8 +59,9 @@ async fn look(node: &Node, member: &JoinedNode, confirmations: u64) -> Result<()
     let began = Instant::now();
     let (holder, record) =
         tokio::join!(node.options.tarball_store.holder(), read_record(node, name));
-    let is_own_store = match holder? {
-        Some(holder) => node.is_own_claim(&holder).map_err(|error| with_causes(&error))?,
+    let holder = holder?;
+    let is_own_store = match &holder {
+        Some(holder) => node.is_own_claim(holder).map_err(|error| with_causes(&error))?,
         None => false,
     };
     // A cluster continues without its claim, so an election must not cut off all of its nodes.
@@ -68,7 +82,7 @@ async fn look(node: &Node, member: &JoinedNode, confirmations: u64) -> Result<()
         state.watch.note(record, began);
         (is_passed || state.watch.shows_leader()).then_some(CutOff::FromQuorum)
     } else {
-        Some(CutOff::FromStore)
+        Some(if holder.is_some() { CutOff::OtherClaim } else { CutOff::NoClaim })
     };
 
     if let Some(why) = cut_off
@@ -95,7 +109,7 @@ fn continue_quorum_time(node: &Node) {
     if let Some(allowance) = allowance
         && allowance.left(node.options.reads_without_quorum, now).is_some()
     {
-        node.state.clock.set(Some(allowance.quorum_ms(now)));
+        node.state.clock.set_estimate(allowance.quorum_ms(now));
     }
 }
 
@@ -104,7 +118,7 @@ fn resume_after_restart(node: &Node) {
     let may_resume = {
         let state = node.without_quorum.lock();
         state.is_newest_copy
-            && state.watch.is_long_enough()
+            && state.watch.is_still()
             && state.left(node.options.reads_without_quorum).is_some()
     };
     if !may_resume || node.health.has_caught_up() || !node.lease().permits_reads() {
