@@ -178,6 +178,23 @@ async fn a_drill_never_takes_the_tarball_store_of_the_live_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_restored_copy_never_accepts_the_claim_of_its_original() {
+    let (living, place) = backed_up().await;
+    let drill = restored(&living, &place).await;
+    let original = std::fs::read_to_string(living.store().join("CLUSTER")).unwrap();
+
+    // Release 0.1.0 wrote only the cluster ID.
+    for claim in [original.trim(), "tests"] {
+        std::fs::write(drill.store().join("CLUSTER"), format!("{claim}\n")).unwrap();
+        let expected = format!("contains `{claim}`. This registry deletes no packages");
+        wait_until("a report", async || {
+            store_problem(&drill).await.as_str().is_some_and(|it| it.contains(&expected))
+        })
+        .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_restored_after_a_disaster_continues_the_backup() {
     let (mut lost, place) = backed_up().await;
     lost.nodes[0].kill();

@@ -148,22 +148,26 @@ async fn only_the_owner_of_the_store_deletes() {
     let before = registry.objects();
     registry.sweep_after(26 * HOUR).await;
 
-    // As after a restore from a backup, with this store.
+    // As after a restore with this store, and after another bootstrap with the same ID.
     let claim = registry.store().join("CLUSTER");
     let ours = fs::read(&claim).expect("a claim");
-    fs::write(&claim, "tests 0123456789abcdef\n").expect("the store is writable");
-    registry.jump(26 * HOUR + 8 * DAY);
-    wait_until("a sweep that fails", async || {
-        let said = registry.cluster.nodes[0].said();
-        said.lines().any(|line| {
-            line.contains("cannot delete unused objects") && line.contains("has taken over")
+    for (days, theirs, why) in [
+        (8, "tests 0123456789abcdef\n", "has taken over"),
+        (9, "tests founded-by:another-volume\n", "belongs to another registry"),
+    ] {
+        fs::write(&claim, theirs).expect("the store is writable");
+        registry.jump(26 * HOUR + days * DAY);
+        wait_until("a sweep that fails", async || {
+            let said = registry.cluster.nodes[0].said();
+            said.lines()
+                .any(|line| line.contains("cannot delete unused objects") && line.contains(why))
         })
-    })
-    .await;
-    assert_eq!(registry.objects(), before);
+        .await;
+        assert_eq!(registry.objects(), before);
+    }
 
     fs::write(&claim, ours).expect("the store is writable");
-    registry.sweep_after(26 * HOUR + 9 * DAY).await;
+    registry.sweep_after(26 * HOUR + 10 * DAY).await;
     assert_eq!(registry.objects(), BTreeSet::new());
 }
 

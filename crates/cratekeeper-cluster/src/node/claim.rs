@@ -10,20 +10,20 @@ impl Node {
     /// See `Cluster::is_own_claim`.
     pub(crate) fn is_own_claim(&self, holder: &StoreOwner) -> Result<bool, ReadError> {
         let here = self.history_here()?;
-        let is_same_history = match (&holder.history, &holder.founder) {
-            (Some(history), _) => *history == here.history,
-            (None, Some(founder)) => self.is_founded_by(founder)?,
-            (None, None) => true,
+        let is_same_history = match &holder.history {
+            Some(history) => *history == here.history,
+            None => self.is_founded_by(holder.founder.as_deref())?,
         };
         Ok(holder.cluster == here.cluster && is_same_history)
     }
 
-    fn is_founded_by(&self, founder: &str) -> Result<bool, ReadError> {
+    /// The claims of release 0.1.0 name no founder.
+    fn is_founded_by(&self, founder: Option<&str>) -> Result<bool, ReadError> {
         let live = self.state.live();
         let events = history::stream_events(&live, &StreamId::Installation, None, usize::MAX)?;
         Ok(events.iter().all(|recorded| match &recorded.event {
             Event::Installation(InstallationEvent::NodeAdmitted { node: 1, incarnation }) => {
-                incarnation == founder
+                founder.is_none_or(|founder| founder == incarnation.as_str())
             }
             // A restored copy has the same founder, but this claim is that of the original.
             Event::Installation(InstallationEvent::HistoryRestored { .. }) => false,

@@ -65,7 +65,7 @@ pub(crate) async fn claim_for_refill(
     Ok(was_missing)
 }
 
-fn provisional_history(holder: &StoreOwner) -> Option<&str> {
+pub(super) fn provisional_history(holder: &StoreOwner) -> Option<&str> {
     holder.founder.as_deref()?.strip_prefix(PROVISIONAL)
 }
 

@@ -6,15 +6,15 @@ use std::time::Duration;
 use cratekeeper_backup::saved_history;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{
-    CheckFuture, HistoryHead, RecordFuture, Records, StoreCheck, StoreOwner, StoreOwnership,
-    StoreProblem,
+    CheckFuture, Cluster, HistoryHead, RecordFuture, Records, StoreCheck, StoreOwner,
+    StoreOwnership, StoreProblem,
 };
 use cratekeeper_store::{
     REFILL_ADVICE, RecordStore, RecordStoreError, Store, StoreError, StoreProblemKind,
 };
 
 use super::in_use::must_be_unused;
-use super::refill_claim::provisional_problem;
+use super::refill_claim::{provisional_history, provisional_problem};
 
 /// Time limit for the check at a start. An unreachable store must not prevent the start.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
@@ -170,22 +170,27 @@ fn confirm_claim(
 
 /// For a running node: returns why it must delete nothing in this store, if that may belong to another cluster.
 pub(super) async fn why_taken(
+    cluster: &Cluster,
     store: &Store,
     here: &HistoryHead,
 ) -> Result<Option<String>, StoreProblem> {
     let claim = read_claim(store).await?;
     let claim = claim.as_deref();
-    Ok(claim_problem(store, claim, here).or_else(|| provisional_problem(store, claim?, here)))
+    let problem = claim_problem(cluster, store, claim, here);
+    Ok(problem.or_else(|| provisional_problem(store, claim?, here)))
 }
 
-/// For a running node: returns why it could not start again with this claim.
+/// For a running node: returns why this claim is not that of its registry. A provisional one passes.
 pub(super) fn claim_problem(
+    cluster: &Cluster,
     store: &Store,
     claim: Option<&str>,
     here: &HistoryHead,
 ) -> Option<String> {
     let owner = owner_of(here);
-    let problem = confirm_claim(store, claim, &owner).err()?;
+    let Err(problem) = confirm_claim(store, claim, &owner) else {
+        return founder_problem(cluster, store, claim?, &owner);
+    };
     Some(match claim {
         None => format!("{problem}. {RESTART_WARNING}"),
         Some(holder) => format!(
@@ -194,6 +199,28 @@ pub(super) fn claim_problem(
             written(&owner)
         ),
     })
+}
+
+/// A start accepts the claim of any founder with this cluster ID. Only the events tell a restored copy from its original.
+fn founder_problem(
+    cluster: &Cluster,
+    store: &Store,
+    claim: &str,
+    owner: &StoreOwner,
+) -> Option<String> {
+    let (holder, place) = (read(claim), store.name());
+    if provisional_history(&holder).is_some() {
+        return None;
+    }
+
+    match cluster.is_own_claim(&holder) {
+        Ok(true) => None,
+        Ok(false) => Some(format!(
+            "{place} belongs to another registry with the same cluster ID: the file CLUSTER there contains `{claim}`. This registry deletes no packages there. Give it its own store. If the other one is permanently gone, write `{}` to that file",
+            written(owner)
+        )),
+        Err(error) => Some(format!("cannot check who owns {place}: {}", with_causes(&error))),
+    }
 }
 
 fn belongs_to_another(store: &Store, holder: &str, cluster: &str) -> StoreProblem {

@@ -91,7 +91,7 @@ async fn watch_claim(cluster: &Cluster, store: &Store, was_replaced: &AtomicBool
             was_replaced.store(true, Ordering::Relaxed);
         }
 
-        let mut taken = claim_problem(store, claim.as_deref(), &here);
+        let mut taken = claim_problem(cluster, store, claim.as_deref(), &here);
         if leads && let Some(text) = &claim {
             match complete_claim(cluster, store, &here, text).await {
                 Ok(problem) => taken = taken.or(problem),
