@@ -1345,6 +1345,26 @@ tests:
       - expr: count by (alertname) (ALERTS{alertname="CratekeeperUpstreamAnomaly", alertstate="firing"})
         eval_time: 20m
         exp_samples: []
+  - name: "CratekeeperCratesNotCached fires: crates stay missing"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_prefetch_missing_crates{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '40x140'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperCratesNotCached", alertstate="firing"})
+        eval_time: 130m
+        exp_samples:
+          - labels: '{alertname="CratekeeperCratesNotCached"}'
+            value: 1
+  - name: "CratekeeperCratesNotCached stays quiet: a node fills its cache"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_prefetch_missing_crates{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '0x100 20000-500x40'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperCratesNotCached", alertstate="firing"})
+        eval_time: 130m
+        exp_samples: []
   - name: "CratekeeperMirrorAlmostFull fires: little space is left"
     interval: 1m
     input_series:

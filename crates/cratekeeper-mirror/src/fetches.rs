@@ -106,6 +106,8 @@ impl Fetches {
         let (fetcher, what) = (&self.fetcher, tarball.to_string());
         let stored = if self.is_running(&tarball) {
             Ok(false)
+        } else if fetcher.store.cached_bytes(tarball.checksum.into()).is_some() {
+            Ok(true)
         } else {
             fetcher.store.contains(&tarball.checksum).await
         };

@@ -2,14 +2,17 @@
 
 use std::fs;
 
+use cratekeeper_domain::limits::UPSTREAM_EVENTS_PER_FILE;
 use cratekeeper_tests::{
-    Cargo, Cluster, Node, Package, S3Server, Scratch, Upstream, mirrored_crate_path,
+    Cargo, Cluster, Node, Package, S3Server, Scratch, Setup, Upstream, mirrored_crate_path,
     mirroring_crates, wait_until,
 };
+use futures::future::join_all;
 use reqwest::Method;
 use serde_json::json;
 
 use super::cached;
+use crate::closed_registries::{export, import, offline};
 
 async fn wait_for_crates(node: &Node, count: usize) {
     wait_until(&format!("{} has {count} crates", node.name), async || {
@@ -74,4 +77,34 @@ async fn every_node_serves_crates_without_the_bucket() {
     s3.kill();
     assert_builds_work(&cluster, "down").await;
     assert_eq!(upstream.tarball_requests(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_offline_mirror_serves_a_bundle_without_the_bucket() {
+    let (upstream, scratch) = (Upstream::start().await, Scratch::new());
+    let open = mirroring_crates(1, &upstream).start().await;
+    let store = async |patch: usize| {
+        let path = mirrored_crate_path("serde", &format!("1.0.{patch}"));
+        open.admin().send(Method::HEAD, &path, None).await.expect_ok("serde");
+    };
+    // The newest version is never stored.
+    for patch in 0..=UPSTREAM_EVENTS_PER_FILE + 1 {
+        upstream.add(&Package::new("serde", &format!("1.0.{patch}")));
+    }
+    store(0).await;
+    let first = export(&open, "first.tar", 0).await;
+    // The import records so many licenses in one event about the index file.
+    join_all((1..=UPSTREAM_EVENTS_PER_FILE).map(store)).await;
+    let second = export(&open, "second.tar", first.until).await;
+
+    let mut s3 = S3Server::start(&scratch).await;
+    let setup = Setup::nodes(1).set("upstream.crates-io", offline(upstream.settings()));
+    let closed = setup.store(s3.store()).start_in(scratch).await;
+    closed.admin().publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a publish");
+    import(&closed, &first, &[]).await;
+    import(&closed, &second, &[]).await;
+    wait_for_crates(&closed.nodes[0], UPSTREAM_EVENTS_PER_FILE + 2).await;
+
+    s3.kill();
+    assert_builds_work(&closed, "offline").await;
 }

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    Policy, PublicAdvisories, StreamId, StreamState, UpstreamCrate, UpstreamCrateId,
+    Policy, PublicAdvisories, StreamId, StreamState, UpstreamCrate, UpstreamCrateId, UpstreamName,
+    UpstreamVersion,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -44,6 +45,26 @@ impl Cluster {
             StreamState::Upstream(krate) => self.found(krate),
             _ => self.found(None),
         }
+    }
+
+    /// Visits the versions of an upstream whose license is recorded, as far as this node knows them. Reads all its crates, which takes seconds.
+    pub fn visit_licensed_versions(
+        &self,
+        upstream: &UpstreamName,
+        visit: &mut dyn FnMut(&UpstreamCrateId, &UpstreamVersion),
+    ) -> Result<(), ReadError> {
+        let crates = queries::recorded_crates(&self.node.state().live())?;
+        for id in crates.iter().filter(|id| id.upstream() == upstream) {
+            let versions = self.upstream_crate(id)?.unwrap_or_default().versions;
+            versions.values().filter(|it| it.license.is_some()).for_each(|it| visit(id, it));
+        }
+        Ok(())
+    }
+
+    /// Also answers before this node has caught up.
+    pub fn has_imported_bundles(&self) -> Result<bool, ReadError> {
+        let folded = self.node.state().folded(&StreamId::Policy)?;
+        Ok(matches!(&*folded.state, StreamState::Policy(policy) if policy.has_imported_bundles()))
     }
 
     /// Returns which accounts have used which versions of a mirrored crate, in order of login. Blocks for a moment if there are thousands.

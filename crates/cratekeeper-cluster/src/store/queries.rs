@@ -276,7 +276,7 @@ pub(crate) fn used_crates(database: &Database) -> Result<Vec<UpstreamCrateId>, S
 }
 
 /// Returns all mirrored crates that are recorded, in order.
-pub(super) fn recorded_crates(database: &Database) -> Result<Vec<UpstreamCrateId>, StorageError> {
+pub(crate) fn recorded_crates(database: &Database) -> Result<Vec<UpstreamCrateId>, StorageError> {
     let mut crates = Vec::new();
     for stream in streams(database, "upstream:", "upstream:")? {
         if let StreamId::Upstream(krate) = stream? {

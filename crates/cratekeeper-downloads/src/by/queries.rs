@@ -39,7 +39,7 @@ pub struct DownloadedVersions {
 }
 
 impl DownloadedVersions {
-    pub fn contains(&self, id: &PublicId, version: &str) -> bool {
+    pub fn contains(&self, id: &impl Downloadable, version: &str) -> bool {
         self.subjects.contains(&subject(id, version))
     }
 

@@ -94,7 +94,7 @@ pub async fn file(
     let mut found =
         lookup::index_file(&app, mirror, caller, &krate, known_position, is_current).await?;
     if mirror.is_offline() {
-        found.file = offline_file(&app.store, &krate, &found.file).await?;
+        found.file = offline_file(&app, &krate, &found.file).await?;
     }
     let encoding = accepts_gzip(&headers).then_some(Encoding::Gzip);
     let bytes = if is_current(&found.file) {

@@ -79,7 +79,7 @@ pub(crate) async fn file(
     // This also checks whether the client may use the crate, and records it if it is new.
     let found = lookup::index_file(&app, mirror, caller.as_ref(), &krate, None, |_| false).await?;
     let current = if mirror.is_offline() {
-        offline_file(&app.store, &krate, &found.file).await?
+        offline_file(&app, &krate, &found.file).await?
     } else {
         found.file
     };

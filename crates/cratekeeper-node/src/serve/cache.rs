@@ -103,8 +103,7 @@ impl CacheSpace {
             return self.keep_adjusting(&app.cluster).await;
         }
 
-        // The crates must be pinned before a lower limit evicts anything.
-        let prefetcher = Box::pin(Prefetcher::resume(Arc::clone(&app), self.cache.clone())).await;
+        let prefetcher = Prefetcher::new(Arc::clone(&app), self.cache.clone());
         tokio::join!(self.keep_adjusting(&app.cluster), Box::pin(prefetcher.run()));
     }
 
@@ -130,7 +129,13 @@ impl CacheSpace {
     async fn adjust(&self, state_bytes: u64) {
         if let Some(volume) = self.volume().await {
             let written_bytes = self.cache.written_bytes();
-            let limit = self.rule.limit(volume, written_bytes, state_bytes);
+            let mut limit = self.rule.limit(volume, written_bytes, state_bytes);
+            // Until the crates are pinned, they are the first to be evicted.
+            if self.cache.awaits_crates()
+                && self.rule.needed_bytes(state_bytes) <= volume.free_bytes
+            {
+                limit = limit.max(self.cache.used_bytes());
+            }
             self.cache.set_limit(limit).await;
         }
     }

@@ -46,6 +46,8 @@ pub(super) struct CrateState {
     /// Its size, or 0 until that is known.
     pub(super) bytes: u64,
     pub(super) failures: u8,
+    /// Whether the log has named it as lost or corrupt.
+    pub(super) is_logged: bool,
 }
 
 #[derive(Debug, Default)]
@@ -83,8 +85,14 @@ impl Crates {
 
     /// Queues a crate unless it is pinned. Its rank never falls.
     pub(super) fn want(&mut self, WantedCrate { checksum, used_ms, is_mirrored }: WantedCrate) {
-        let new =
-            CrateState { status: Status::Queued, used_ms, is_mirrored, bytes: 0, failures: 0 };
+        let new = CrateState {
+            status: Status::Queued,
+            used_ms,
+            is_mirrored,
+            bytes: 0,
+            failures: 0,
+            is_logged: false,
+        };
         let mut krate = self.remove(&checksum).unwrap_or(new);
         krate.used_ms = krate.used_ms.max(used_ms);
         krate.is_mirrored &= is_mirrored;
@@ -92,6 +100,14 @@ impl Crates {
             krate.status = Status::Queued;
         }
         self.insert(checksum, krate);
+    }
+
+    pub(super) fn queue_unstored(&mut self) {
+        let unstored = self.all.iter().filter(|(_, it)| matches!(it.status, Status::Unstored(_)));
+        let checksums: Vec<Checksum> = unstored.map(|(checksum, _)| *checksum).collect();
+        for checksum in checksums {
+            self.update(checksum, |krate| krate.status = Status::Queued);
+        }
     }
 
     /// Does nothing if the crate is not wanted.

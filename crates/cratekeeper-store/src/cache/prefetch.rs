@@ -1,8 +1,8 @@
 //! Fetches crates before a client needs them, so that builds do not depend on the bucket.
 
-use std::io;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::time::{Duration, UNIX_EPOCH};
+use std::{io, mem};
 
 use cratekeeper_base::now_ms;
 use cratekeeper_domain::Checksum;
@@ -60,6 +60,26 @@ impl DiskCache {
     /// While this is set, new copies evict nothing, because any copy of the last process may be a crate.
     pub fn set_awaits_crates(&self, is_awaited: bool) {
         self.0.state.lock().index.crates.is_awaited = is_awaited;
+    }
+
+    pub fn awaits_crates(&self) -> bool {
+        self.0.state.lock().index.crates.is_awaited
+    }
+
+    /// Returns whether some crates do not fit into their share.
+    pub fn is_full_of_crates(&self) -> bool {
+        self.0.state.lock().index.crates.overflow.is_some()
+    }
+
+    /// Returns whether the bucket lacked this mirrored crate at the last attempt.
+    pub fn is_unstored_crate(&self, checksum: &Checksum) -> bool {
+        let krate = self.0.state.lock().index.crates.get(checksum);
+        krate.is_some_and(|it| matches!(it.status, Status::Unstored(_)))
+    }
+
+    /// Looks for all such crates again.
+    pub fn retry_unstored_crates(&self) {
+        self.0.state.lock().index.crates.queue_unstored();
     }
 
     /// Pins the copies of these crates, and queues those without one.
@@ -133,28 +153,31 @@ impl DiskCache {
             None => Finding::Nothing,
         };
 
-        let busy_for = self.change(|state| {
+        let (mut must_log, is_corrupt) = (false, matches!(finding, Finding::Corrupt));
+        let (largest, has_copy) = self.change(|state| {
             let largest = state.index.largest_bytes();
             // A copy that did not fit into the share before is not fetched again.
             state.index.pin(checksum);
-            if state
-                .index
-                .crates
-                .get(&checksum)
-                .is_some_and(|it| matches!(it.status, Status::Postponed(_)))
-            {
-                state.index.crates.update(checksum, |krate| postpone(krate, finding, largest));
-            }
-            match finding {
-                Finding::Size(bytes) => {
-                    Duration::from_millis(bytes.min(largest) * 1000 / SLOT_BYTES_PER_SECOND)
+            state.index.crates.update(checksum, |krate| {
+                if matches!(krate.status, Status::Postponed(_)) {
+                    postpone(krate, finding, largest);
                 }
-                Finding::Nothing | Finding::Corrupt if state.index.peek(&checksum).is_none() => {
-                    RETRY_MIN
-                }
-                _ => Duration::ZERO,
-            }
+                let is_lost = matches!(finding, Finding::Absent) && !krate.is_mirrored;
+                must_log = (is_lost || is_corrupt) && !mem::replace(&mut krate.is_logged, true);
+            });
+            (largest, state.index.peek(&checksum).is_some())
         });
+        if must_log {
+            tracing::warn!(%checksum, is_corrupt, "cannot prefetch a crate: the bucket has no intact copy of its tarball");
+        }
+
+        let busy_for = match finding {
+            Finding::Size(bytes) => {
+                Duration::from_millis(bytes.min(largest) * 1000 / SLOT_BYTES_PER_SECOND)
+            }
+            Finding::Nothing | Finding::Corrupt if !has_copy => RETRY_MIN,
+            _ => Duration::ZERO,
+        };
         sleep_until(began + busy_for.max(SLOT_TIME_MIN)).await;
     }
 
@@ -230,7 +253,6 @@ async fn finish(mut fill: Fill, handover: Handover) -> Finding {
     while fill.progress.changed().await.is_ok() {}
     let progress = fill.progress.borrow();
     if progress.is_corrupt {
-        tracing::error!(checksum = %fill.file.checksum, "cannot prefetch a crate: its tarball in the bucket is corrupt");
         return Finding::Corrupt;
     }
     progress.copy.as_ref().map_or(Finding::Nothing, |copy| Finding::Size(copy.bytes))

@@ -311,6 +311,15 @@ groups:
           summary: A published tarball is missing or corrupt
           description: "The blob storage of {{ $labels.job }} {{ $labels.namespace }} has lost or changed a published tarball."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-tarball-damaged.md
+      - alert: CratekeeperCratesNotCached
+        expr: cratekeeper_prefetch_missing_crates > 0
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: A node needs the bucket for some crates
+          description: "The disk cache of {{ $labels.pod }} {{ $labels.instance }} lacks {{ $value }} crate versions. Builds that need them fail while the bucket is down."
+          runbook_url: https://cratekeeper.example/runbooks/cratekeeper-crates-not-cached.md
       - alert: CratekeeperHistoryConflict
         expr: sum by (namespace, job) (increase(cratekeeper_log_checks_total{outcome="conflict"}[1h])) > 0
         labels:

@@ -124,6 +124,10 @@ impl Policy {
         self.imported.get(history).copied().unwrap_or_default()
     }
 
+    pub fn has_imported_bundles(&self) -> bool {
+        !self.imported.is_empty()
+    }
+
     /// Rejects a change whose author has read an older policy. `seen` is its [`Policy::changed`].
     pub fn check_seen(&self, seen: Option<u64>) -> Result<(), Rejection> {
         if seen.is_none_or(|seen| seen == self.changed) {

@@ -15,16 +15,20 @@ pub(super) struct Volume {
     size_bytes: u64,
     pub(super) free_bytes: u64,
     lacks_inodes: bool,
+    /// The cache stops growing before it must shrink. Otherwise, it would prefetch and evict the same crates forever.
+    has_few_inodes: bool,
 }
 
 impl Volume {
     pub(super) fn of(directory: &Path) -> Option<Volume> {
         let stats = rustix::fs::statvfs(directory).ok()?;
         let blocks = stats.f_blocks.saturating_sub(stats.f_bfree) + stats.f_bavail;
+        let inodes_min = FREE_INODES_ENOUGH.min(stats.f_files / 5);
         Some(Volume {
             size_bytes: blocks.saturating_mul(stats.f_frsize),
             free_bytes: stats.f_bavail.saturating_mul(stats.f_frsize),
-            lacks_inodes: stats.f_ffree < FREE_INODES_ENOUGH.min(stats.f_files / 5),
+            lacks_inodes: stats.f_ffree < inodes_min,
+            has_few_inodes: stats.f_ffree < inodes_min + inodes_min / 4,
         })
     }
 }
@@ -60,7 +64,13 @@ impl LimitRule {
         };
 
         let limit = share.min(self.highest_limit());
-        if volume.lacks_inodes { limit.min(used_bytes / 10 * 9) } else { limit }
+        if volume.lacks_inodes {
+            limit.min(used_bytes / 10 * 9)
+        } else if volume.has_few_inodes {
+            limit.min(used_bytes)
+        } else {
+            limit
+        }
     }
 }
 
@@ -75,7 +85,12 @@ mod tests {
     }
 
     fn volume(size_gib: u64, free_gib: u64) -> Volume {
-        Volume { size_bytes: size_gib * GIB, free_bytes: free_gib * GIB, lacks_inodes: false }
+        Volume {
+            size_bytes: size_gib * GIB,
+            free_bytes: free_gib * GIB,
+            lacks_inodes: false,
+            has_few_inodes: false,
+        }
     }
 
     #[test]
@@ -101,6 +116,8 @@ mod tests {
     #[test]
     fn the_cache_shrinks_while_inodes_are_scarce() {
         let mut scarce = volume(10, 9);
+        scarce.has_few_inodes = true;
+        assert_eq!(rule(None).limit(scarce, GIB, 0), GIB);
         scarce.lacks_inodes = true;
         assert!(rule(None).limit(scarce, GIB, 0) < GIB);
     }

@@ -8,7 +8,8 @@ use std::time::Duration;
 use cratekeeper_base::{spawn_blocking, with_causes};
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
-    Checksum, CrateEvent, Event, StreamId, UpstreamEvent, UseEvent, start_of_day,
+    Checksum, CrateEvent, Event, PolicyEvent, StreamId, UpstreamEvent, UpstreamName, UseEvent,
+    day_of, start_of_day,
 };
 use cratekeeper_downloads::LastUses;
 use cratekeeper_services::app::App;
@@ -26,6 +27,11 @@ const BACKLOG_EVENTS_MAX: u64 = 10_000;
 /// The first reviews come early, because a node learns the last uses some time after its start.
 const FIRST_REVIEW: Duration = Duration::from_secs(10);
 const REVIEW_INTERVAL: Duration = Duration::from_secs(60 * 60);
+/// How often the task checks whether the mirrors have grown, and whether the share of crates is full.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// In a full share, a mirrored version that was downloaded within this many days counts as used on the first of them.
+const RECENT_DAYS: u32 = 7;
+const RANKING_INTERVAL: Duration = Duration::from_secs(6 * 60 * 60);
 
 pub(super) struct Prefetcher {
     app: Arc<App>,
@@ -37,19 +43,19 @@ pub(super) struct Prefetcher {
 }
 
 impl Prefetcher {
-    /// Pins the crates that the last process has cached. Needs neither the bucket nor other nodes.
-    pub(super) async fn resume(app: Arc<App>, cache: DiskCache) -> Prefetcher {
-        let mut prefetcher = Prefetcher { app, cache, sequence: 0, listed_at: None };
-        if let Err(error) = prefetcher.list().await {
-            log_failure(&error);
-        }
-        prefetcher.cache.set_awaits_crates(false);
-        prefetcher
+    pub(super) fn new(app: Arc<App>, cache: DiskCache) -> Prefetcher {
+        Prefetcher { app, cache, sequence: 0, listed_at: None }
     }
 
     /// Never returns.
     pub(super) async fn run(mut self) {
-        let app = Arc::clone(&self.app);
+        // This pins the crates of the last process, and needs neither the bucket nor other nodes.
+        if let Err(error) = self.list().await {
+            log_failure(&error);
+        }
+        self.cache.set_awaits_crates(false);
+
+        let (app, cache) = (Arc::clone(&self.app), self.cache.clone());
         while app.cluster.must_have_caught_up().is_err() {
             sleep(BATCH_INTERVAL).await;
         }
@@ -65,7 +71,12 @@ impl Prefetcher {
             missing.set(counts.missing as f64);
             app.cluster.report_cached_crates(counts.cached as u64, counts.missing as u64);
         };
-        tokio::join!(app.store.keep_prefetching(&report), self.follow());
+        tokio::join!(
+            app.store.keep_prefetching(&report),
+            self.follow(),
+            watch_mirrors(&app, &cache),
+            Box::pin(keep_ranking(&app, &cache))
+        );
     }
 
     async fn follow(&mut self) {
@@ -123,7 +134,7 @@ impl Prefetcher {
             return Ok(());
         }
         let changes = spawn_blocking(move || Changes::of_events(&app, after, newest)).await??;
-        self.apply(changes, newest).await
+        if changes.ends_import { self.list().await } else { self.apply(changes, newest).await }
     }
 
     async fn apply(&mut self, changes: Changes, sequence: u64) -> anyhow::Result<()> {
@@ -131,6 +142,63 @@ impl Prefetcher {
         self.cache.want_crates(&changes.wanted).await;
         Ok(self.cache.forget_crates(changes.removed).await?)
     }
+}
+
+/// A mirror that was full can store a tarball long after its events. Only its size shows that.
+async fn watch_mirrors(app: &App, cache: &DiskCache) {
+    let mut known_bytes = mirrored_bytes(app);
+    loop {
+        sleep(POLL_INTERVAL).await;
+        let (bytes, unstored) = (mirrored_bytes(app), cache.crate_counts().unstored);
+        if bytes != known_bytes && unstored > 0 {
+            known_bytes = bytes;
+            cache.retry_unstored_crates();
+            // That makes one request a second on average.
+            sleep(Duration::from_secs(unstored as u64)).await;
+        }
+    }
+}
+
+fn mirrored_bytes(app: &App) -> u64 {
+    app.mirrors.all().map(|mirror| mirror.space().stored_bytes).fold(0, u64::saturating_add)
+}
+
+/// The state has only the first use of a mirrored version, so a full share would lack old versions that every build needs.
+/// The later uses are in the bucket, for which new events must not wait.
+async fn keep_ranking(app: &App, cache: &DiskCache) {
+    let upstreams: Vec<UpstreamName> = app.mirrors.all().map(|it| it.name.clone()).collect();
+    loop {
+        while !cache.is_full_of_crates() {
+            sleep(POLL_INTERVAL).await;
+        }
+        for upstream in &upstreams {
+            match recently_used(app, upstream.clone()).await {
+                Ok(crates) => cache.want_crates(&crates).await,
+                Err(error) => log_failure(&error),
+            }
+        }
+        sleep(RANKING_INTERVAL).await;
+    }
+}
+
+async fn recently_used(app: &App, upstream: UpstreamName) -> anyhow::Result<Vec<WantedCrate>> {
+    let downloaded = app.downloaded_by.downloaded(&upstream, RECENT_DAYS).await;
+    let used_ms = start_of_day(day_of(app.cluster.time_ms()).saturating_sub(RECENT_DAYS));
+    let cluster = app.cluster.clone();
+    let reading = spawn_blocking(move || {
+        let mut crates = Vec::new();
+        cluster.visit_licensed_versions(&upstream, &mut |krate, known| {
+            if downloaded.contains(krate, &known.line.version.to_string()) {
+                crates.push(WantedCrate {
+                    checksum: known.line.checksum,
+                    used_ms,
+                    is_mirrored: true,
+                });
+            }
+        })?;
+        anyhow::Ok(crates)
+    });
+    reading.await?
 }
 
 fn log_failure(fault: &anyhow::Error) {
@@ -144,6 +212,8 @@ struct Changes {
     removed: Vec<Checksum>,
     /// Number of crates beyond [`CRATES_MAX`].
     omitted: usize,
+    /// Whether a bundle was imported. No event names all of its tarballs.
+    ends_import: bool,
 }
 
 impl Changes {
@@ -160,6 +230,15 @@ impl Changes {
                 let used_ms = start_of_day(tarball.day);
                 changes.add(WantedCrate { checksum: tarball.checksum, used_ms, is_mirrored: true });
             }
+        }
+
+        // A bundle can bring licenses within an index file, and those tarballs are not in that list.
+        let has_bundles = app.cluster.has_imported_bundles()?;
+        for mirror in app.mirrors.all().filter(|mirror| has_bundles || mirror.is_offline()) {
+            app.cluster.visit_licensed_versions(&mirror.name, &mut |_, known| {
+                let (checksum, used_ms) = (known.line.checksum, known.published_ms.unwrap_or(0));
+                changes.add(WantedCrate { checksum, used_ms, is_mirrored: true });
+            })?;
         }
         changes.keep_newest();
 
@@ -198,8 +277,17 @@ impl Changes {
                     let used_ms = recorded.time_ms;
                     changes.add(WantedCrate { checksum: *checksum, used_ms, is_mirrored: true });
                 }
+                (_, Event::Policy(PolicyEvent::BundleImported { .. })) => {
+                    changes.ends_import = true
+                }
                 _ => {}
             }
+        }
+
+        // A mirror can have the same tarball as a removed version.
+        if !changes.removed.is_empty() {
+            let mirrored = app.cluster.mirrored_tarballs()?;
+            changes.removed.retain(|checksum| mirrored.iter().all(|it| it.checksum != *checksum));
         }
         Ok(changes)
     }
@@ -212,6 +300,10 @@ impl Changes {
     }
 
     fn keep_newest(&mut self) {
+        self.wanted.sort_unstable_by_key(|krate| {
+            (krate.checksum, krate.is_mirrored, Reverse(krate.used_ms))
+        });
+        self.wanted.dedup_by_key(|krate| krate.checksum);
         self.wanted.sort_unstable_by_key(|krate| Reverse((krate.used_ms, krate.checksum)));
         self.omitted += self.wanted.len().saturating_sub(CRATES_MAX);
         self.wanted.truncate(CRATES_MAX);

@@ -71,4 +71,9 @@ async fn absent_and_corrupt_crates_delay_no_others() {
     assert_eq!(tested.prefetch(&[late]).await, [1, 2, 2]);
     tested.krate(b"late");
     assert_eq!(tested.prefetch(&[]).await, [2, 2, 1]);
+
+    // A mirror that was full stores a tarball without an event.
+    tested.krate(b"unstored");
+    tested.cache().retry_unstored_crates();
+    assert_eq!(tested.prefetch(&[]).await, [3, 2, 0]);
 }
