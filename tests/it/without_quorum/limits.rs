@@ -4,7 +4,9 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::HOUR;
-use cratekeeper_tests::{Cluster, S3Server, Scratch, Setup, wait_until, wait_until_within, within};
+use cratekeeper_tests::{
+    Cli, Cluster, S3Server, Scratch, Setup, wait_until, wait_until_within, within,
+};
 use reqwest::Method;
 
 use super::{
@@ -156,4 +158,21 @@ async fn an_older_copy_of_a_volume_never_serves_reads() {
     })
     .await;
     refuses(&mut cluster, 0, &["is an older copy"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_low_feature_level_causes_a_warning() {
+    const WARNING: &str = "has no effect below feature level 26";
+    let cluster = setup(1).set("cluster.feature_level_max", 25).start().await;
+    let node = &cluster.nodes[0];
+    wait_until("the node logs the warning", async || node.said().contains(WARNING)).await;
+
+    for (level, seconds, warns) in [(25, 60, true), (26, 60, false), (25, 0, false)] {
+        let check = Cli::new("config check --config").arg(node.config()).args([
+            format!("--set=cluster.feature_level_max={level}"),
+            format!("--set={LIMIT_KEY}={seconds}"),
+        ]);
+        let printed = check.succeeds().await.stderr;
+        assert_eq!(printed.contains(WARNING), warns, "{level}, {seconds}: {printed}");
+    }
 }
