@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 
 use cratekeeper_domain::TokenText;
-use cratekeeper_tests::{Client, Package, Setup, Visitor, wait_until};
+use cratekeeper_tests::{
+    Client, Package, Setup, Upstream, Visitor, mirrored_crate_path, mirroring_crates, wait_until,
+};
 use serde_json::json;
 
 use crate::access_matrix::requests_with_a_token;
+use crate::closed_registries::{export, import, offline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_restarts_alone_accepts_no_tokens() {
@@ -138,4 +141,22 @@ async fn a_revocation_names_the_members_that_lack_it() {
     let headers = [("accept", "text/html"), ("cookie", cookies.as_str())];
     let page = admin.try_send(reqwest::Method::GET, "/me", None, &headers).await.unwrap().text();
     assert!(page.contains(&warning) && !page.contains("forged"), "{page}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bundle_import_names_the_members_that_lack_it() {
+    let upstream = Upstream::start().await;
+    upstream.add(&Package::new("serde", "1.0.0"));
+    let open = mirroring_crates(1, &upstream).start().await;
+    open.admin().get(&mirrored_crate_path("serde", "1.0.0")).await.expect_ok("serde");
+    let bundle = export(&open, "bundle.tar", 0).await;
+
+    let setup = Setup::nodes(3).set("upstream.crates-io", offline(upstream.settings()));
+    let mut closed = setup.start().await;
+    closed.transfer_leader(0).await;
+    closed.nodes[2].kill();
+
+    let printed = import(&closed, &bundle, &[]).await;
+    let warning = format!("have not confirmed the change: {}.", closed.nodes[2].name);
+    assert!(printed.contains(&warning), "{printed}");
 }

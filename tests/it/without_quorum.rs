@@ -12,7 +12,7 @@ use cratekeeper_tests::{Answer, Cluster, Node, Setup, wait_until, wait_until_wit
 
 use crate::operator_mistakes::publish;
 
-const LIMIT_KEY: &str = "registry.reads_without_quorum_seconds";
+pub(crate) const LIMIT_KEY: &str = "registry.reads_without_quorum_seconds";
 const INDEX_FILE: &str = "/index/ke/pt/kept";
 const CHANGE_ERROR: &str = "Builds still work";
 /// Longer than a node accepts tokens without the setting, and than a restarted node watches the blob storage.
@@ -39,7 +39,7 @@ async fn read(cluster: &Cluster) -> Answer {
     cluster.admin_at(0).get(INDEX_FILE).await
 }
 
-fn kill_others(cluster: &mut Cluster) {
+pub(crate) fn kill_others(cluster: &mut Cluster) {
     cluster.nodes[1..].iter_mut().for_each(Node::kill);
 }
 
@@ -54,7 +54,7 @@ async fn seconds_left(node: &Node) -> f64 {
     left.expect("every node has this metric")
 }
 
-async fn wait_serving_without_quorum(node: &Node) {
+pub(crate) async fn wait_serving_without_quorum(node: &Node) {
     wait_until("the node serves without a quorum", async || {
         node.ready().await && seconds_left(node).await > 0.0
     })

@@ -1,5 +1,7 @@
 //! Every node fetches the crates before a client needs them.
 
+mod mirrors;
+
 use std::fs;
 
 use cratekeeper_domain::limits::UPSTREAM_EVENTS_PER_FILE;

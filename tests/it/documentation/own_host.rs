@@ -1,5 +1,6 @@
 //! Documentation in a registry that needs a sign-in. It has host names of its own, because its scripts come from the authors of crates.
 
+mod outage;
 mod proof;
 
 use std::time::Duration;

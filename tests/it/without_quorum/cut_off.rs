@@ -3,11 +3,14 @@
 use std::time::Instant;
 
 use cratekeeper_tests::lab::{Cut, bridge};
-use cratekeeper_tests::{Cli, Cluster, NO_TOKEN, Setup, figure, wait_until, within};
+use cratekeeper_tests::{
+    Cli, Cluster, FORMATS, NO_TOKEN, Setup, figure, sample_paths, small_image, wait_until, within,
+};
 use serde_json::json;
 
 use super::{
-    INDEX_FILE, STOPS_WITHIN, assert_keeps_refusing, kill_others, prepare, read, restart, setup,
+    INDEX_FILE, LIMIT_KEY, STOPS_WITHIN, assert_keeps_refusing, kill_others, prepare, read,
+    restart, setup,
 };
 use crate::operator_mistakes::{publish, wait_reason};
 
@@ -67,6 +70,38 @@ async fn public_reads_stop_also_without_the_setting() {
     drop(cut);
     cluster.nodes[0].wait_ready().await;
     assert_eq!(anonymous.index_lines("later").await.len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restarted_node_refuses_public_reads_of_all_formats() {
+    let formats = [&["image"][..], &FORMATS].concat();
+    let nodes = Setup::nodes(3).quick_elections().set("packages.formats", formats);
+    let Some(mut cluster) = start(nodes.set(LIMIT_KEY, 14_400), 1).await else { return };
+    let (admin, anonymous) = (cluster.admin_at(1), cluster.nodes[0].client(NO_TOKEN));
+
+    admin.image("acme/api").push("1", &small_image(1)).await;
+    let mut paths = vec![INDEX_FILE.to_owned(), "/v2/acme/api/manifests/1".to_owned()];
+    for format in FORMATS {
+        admin.publish_sample(format, "kit").await.expect_success();
+        paths.extend(sample_paths(format, "kit"));
+    }
+    cluster.wait_converged().await;
+
+    let assert_reads = async |status: u16| {
+        anonymous.download("kept", "1.0.0").await.expect_status(status);
+        for path in &paths {
+            let answer = anonymous.get(path).await;
+            assert_eq!(answer.status, status, "{path}: {}", answer.text());
+        }
+    };
+    assert_reads(200).await;
+
+    let _cut = cut_off(&cluster).await;
+    assert_reads(503).await;
+
+    restart(&mut cluster.nodes[0]).await;
+    wait_reason(&cluster, 0, &["cut off"]).await;
+    assert_reads(503).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -113,6 +113,10 @@ async fn a_read_replica_serves_reads_without_any_voter() {
 
     cluster.nodes[0].kill();
     assert_keep_serving(&cluster).await;
+
+    restart(&mut cluster.nodes[1]).await;
+    wait_serving_without_quorum(&cluster.nodes[1]).await;
+    cluster.admin_at(1).download("kept", "1.0.0").await.expect_ok("a download after the restart");
 }
 
 #[tokio::test(flavor = "multi_thread")]
