@@ -90,7 +90,13 @@ fn save(node: &Node, allowance: Option<Allowance>, applied: LogIndex) -> io::Res
     let (history, _) = node.installation().map_err(io::Error::other)?;
     let incarnation = node.file.lock().incarnation.clone();
     let allowance = allowance.save(Moment::now());
-    write(&checked_json::encode(&ConfirmedFile { incarnation, history, applied, allowance })?)
+    write(&checked_json::encode(&ConfirmedFile { incarnation, history, applied, allowance })?)?;
+
+    // The confirmation may have been erased during the write, by a node that exits before the next one.
+    if node.without_quorum.lock().allowance.is_none() {
+        remove(node);
+    }
+    Ok(())
 }
 
 /// Without a leader, a restarted node does not know which entries of its log it may apply again.
