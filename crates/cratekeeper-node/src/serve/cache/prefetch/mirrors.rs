@@ -8,7 +8,7 @@ use cratekeeper_services::app::App;
 use cratekeeper_store::{DiskCache, WantedCrate};
 use tokio::time::sleep;
 
-use super::log_failure;
+use super::{RETRY_INTERVAL, log_failure};
 
 /// How often the tasks check whether the mirrors have grown, and whether the share of crates is full.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -43,13 +43,18 @@ pub(super) async fn keep_ranking(app: &App, cache: &DiskCache) {
         while !cache.is_full_of_crates() {
             sleep(POLL_INTERVAL).await;
         }
+
+        let mut pause = RANKING_INTERVAL;
         for upstream in &upstreams {
             match recently_used(app, upstream.clone()).await {
                 Ok(crates) => cache.want_crates(&crates).await,
-                Err(error) => log_failure(&error),
+                Err(error) => {
+                    log_failure(&error);
+                    pause = RETRY_INTERVAL;
+                }
             }
         }
-        sleep(RANKING_INTERVAL).await;
+        sleep(pause).await;
     }
 }
 
