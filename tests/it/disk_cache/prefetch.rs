@@ -20,6 +20,7 @@ async fn wait_for_crates(node: &Node, count: usize) {
     wait_until(&format!("{} has {count} crates", node.name), async || {
         node.metric("cratekeeper_prefetch_cached_crates").await == Some(count as f64)
             && node.metric("cratekeeper_prefetch_missing_crates").await == Some(0.0)
+            && node.directory.join("cache").exists()
             && cached(node, "copy").len() == count
     })
     .await;

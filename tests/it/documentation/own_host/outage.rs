@@ -27,9 +27,13 @@ async fn sessions_and_cookies_work_after_a_restart_without_a_quorum() {
     last.start_and_wait().await;
     wait_serving_without_quorum(last).await;
 
+    // The key for cookies is never stored, so browsers must fetch a new cookie.
+    let earlier = format!("{COOKIE}={}", reader.cookie(COOKIE).expect("a cookie"));
+    site.get_with(&earlier, &site.page("anvils")).await.expect_status(401);
+
     assert_eq!(carol.login_at(&site.registry).await.as_deref(), Some("carol"));
-    carol.get(&format!("/login/docs?to={PAGE}")).await.expect_ok("the way to the documentation");
-    for (visitor, what) in [(reader, "an earlier cookie"), (carol, "a new cookie")] {
+    for (visitor, what) in [(reader, "a token"), (carol, "a session")] {
+        visitor.get(&format!("/login/docs?to={PAGE}")).await.expect_ok(what);
         visitor.get("/crates/anvils").await.expect_ok("a page");
         let cookie = format!("{COOKIE}={}", visitor.cookie(COOKIE).expect(what));
         let page = site.get_with(&cookie, &site.page("anvils")).await.expect_ok(what).text();
