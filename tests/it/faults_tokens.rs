@@ -143,7 +143,8 @@ async fn cut_off(ground: &mut Ground, lone: usize, id: &str, token: &str) -> Dur
             status => panic!("{status}: {}", answer.text()),
         }
     }
-    assert!(sentence.contains("revoked"), "{sentence}");
+    // The reason changes when the node sees the quorum record.
+    assert!(sentence.contains("revoked") || sentence.contains("cut off"), "{sentence}");
     let ready = ground.cluster.nodes[lone].ready().await;
     assert!(!ready, "a node that refuses all reads is ready");
     drop(cut);
