@@ -93,13 +93,18 @@ async fn tokens_expire_by_the_time_of_the_quorum() {
 
     // An hour passes, except on the follower, which has cached both tokens.
     cluster.jump_at(follower, 0);
+    // Its old report would form a quorum with the first clock that jumps.
+    wait_until("the leader has heard the corrected clock", async || {
+        !admin.cluster().await["findings"].to_string().contains("The clock of")
+    })
+    .await;
     for step in [1, 2] {
         cluster.jump_at((follower + step) % 3, HOUR);
     }
     wait_for_reported_offset(&cluster, follower, -HOUR).await;
     assert_reads(401).await;
 
-    // The next leader hears only two clocks, one of which is wrong.
+    // Only two clocks remain, one of which is wrong.
     let leader = (follower + 2) % 3;
     cluster.nodes[leader].process().signal("STOP");
     let survivor = &cluster.nodes[follower];

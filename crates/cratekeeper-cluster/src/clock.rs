@@ -72,7 +72,7 @@ impl QuorumClock {
 }
 
 /// The clocks of the other nodes, as they reported them to this one. In between, each advances with the monotonic clock of this node, which
-/// never jumps. A leader reports the time of a quorum instead of its own.
+/// never jumps.
 #[derive(Debug, Default)]
 pub(crate) struct Clocks(Mutex<BTreeMap<u64, Report>>);
 
@@ -87,6 +87,13 @@ impl Clocks {
     pub(crate) fn hear(&self, node: u64, time_ms: Option<u64>) {
         let at = Instant::now();
         self.0.lock().insert(node, Report { time_ms, at });
+    }
+
+    /// Lets the time of a quorum stand for each voter until it reports. Otherwise, a new leader with a slow clock would revive expired tokens.
+    pub(crate) fn hear_quorum(&self, voters: &BTreeSet<u64>, time_ms: u64) {
+        for voter in voters {
+            self.hear(*voter, Some(time_ms));
+        }
     }
 
     /// Returns what the clock of `node` shows now. `own_ms` stands for the clocks of older releases, which do not report them.
@@ -139,6 +146,18 @@ mod tests {
         assert_eq!(agreed(NOW, &[Some(NOW + 60_000)], 2), Some(NOW));
         assert_eq!(agreed(NOW, &[], 3), None, "no quorum has reported yet");
         assert_eq!(agreed(NOW, &[None], 3), Some(NOW), "an older release");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_new_leader_continues_the_time_of_the_quorum() {
+        let (clocks, voters) = (Clocks::default(), BTreeSet::from([1, 2, 3]));
+        // This report is from an earlier term.
+        clocks.hear(3, Some(0));
+        clocks.hear_quorum(&voters, NOW);
+        assert_eq!(clocks.agreed(1, 0, &voters), Some(NOW));
+
+        clocks.hear(3, Some(0));
+        assert_eq!(clocks.agreed(1, 0, &voters), Some(0), "two clocks are a quorum");
     }
 
     #[tokio::test(start_paused = true)]

@@ -22,8 +22,8 @@ impl JoinedNode {
         Some(if differ(own, agreed) { agreed } else { own })
     }
 
-    /// The time for new events. A new leader first waits until it knows the clocks of a quorum. That costs nothing, because the same
-    /// nodes must then acknowledge the events.
+    /// The time for new events. A leader that has heard no predecessor first waits for the clocks of a quorum. That costs nothing, because
+    /// the same nodes must then acknowledge the events.
     pub(crate) async fn event_time_ms(
         &self,
         deadline: Instant,

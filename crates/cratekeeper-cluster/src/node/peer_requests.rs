@@ -116,12 +116,11 @@ impl PeerRequests for ServedNode {
         })
     }
 
-    fn hear_time(&self, leader: u64, time_ms: u64) {
+    fn hear_time(&self, time_ms: u64) {
         let Some(node) = self.node.upgrade() else { return };
         node.state.clock.set(Some(time_ms));
-        // If this leader dies, its successor needs a third clock to tell which of two is wrong.
         if let Some(member) = node.member() {
-            member.peers.clocks.hear(leader, Some(time_ms));
+            member.peers.clocks.hear_quorum(&member.voters(), time_ms);
         }
     }
 

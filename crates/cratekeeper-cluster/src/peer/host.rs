@@ -97,7 +97,7 @@ pub(crate) trait PeerRequests: Send + Sync {
     fn lacks(&self, entry: LogId);
 
     /// The leader has sent the time of a quorum.
-    fn hear_time(&self, leader: u64, time_ms: u64);
+    fn hear_time(&self, time_ms: u64);
 
     /// Returns the record of the node with this volume from this node's tarball store. The error describes what failed.
     fn record(&self, incarnation: String) -> BoxFuture<'static, Result<Option<Bytes>, String>>;

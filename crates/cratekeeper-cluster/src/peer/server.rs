@@ -224,7 +224,7 @@ impl Peer for PeerCalls {
                 self.host.lease.revoke();
             }
             if let Some(time_ms) = time_ms {
-                joined.requests.hear_time(request.vote.leader_id.node_id, time_ms);
+                joined.requests.hear_time(time_ms);
             }
             self.host.lease.on_heartbeat(Duration::ZERO);
         }
