@@ -3,6 +3,7 @@
 use cratekeeper_tests::{Gem, GemUpstream, PackageUser, UpstreamFault, mirroring_gems, wait_until};
 
 use super::{Office, installed, publish};
+use crate::without_quorum::{LIMIT_KEY, kill_others, wait_serving_without_quorum};
 
 const GEM_INSTALL: &str =
     "gem install --no-document --clear-sources frame native http-2 fast.json tool modern --source";
@@ -69,6 +70,35 @@ async fn ruby_clients_install_public_gems() {
     let again = office.user("new-gem", "");
     again.ok(&format!("{GEM_INSTALL} $URL")).await;
     assert_eq!(installed(&again).await, installed(&by_gem).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bundler_installs_with_an_outdated_cache_without_a_quorum() {
+    let upstream = GemUpstream::start().await;
+    upstream.add_samples();
+    let setup = mirroring_gems(3, &upstream).set(LIMIT_KEY, 7200);
+    let mut cluster = setup.quick_elections().start().await;
+    let Some(office) = Office::open(&cluster, &upstream).await else {
+        return;
+    };
+    let (admin, gemfile) = (cluster.admin(), "source ENV['URL']\ngem 'acme_kit'\n");
+    publish(&admin, &Gem::new("acme_kit", "1.0")).await;
+    let (laptop, colleague) = (office.user("laptop", gemfile), office.user("colleague", gemfile));
+    laptop.ok("bundle install").await;
+
+    // The new gem also changes the list of all gems.
+    publish(&admin, &Gem::new("acme_log", "1.0")).await;
+    publish(&admin, &Gem::new("acme_kit", "1.1").needs("frame", ">= 0")).await;
+    colleague.ok("bundle install").await;
+    admin.recorded("public_file_used", 3).await;
+    cluster.wait_converged().await;
+    kill_others(&mut cluster);
+    wait_serving_without_quorum(&cluster.nodes[0]).await;
+
+    upstream.fail(UpstreamFault::Down);
+    laptop.write("Gemfile.lock", &lock_file(&colleague).await);
+    laptop.ok("BUNDLE_FROZEN=true bundle install && bundle clean --force").await;
+    assert_eq!(installed(&laptop).await, installed(&colleague).await);
 }
 
 async fn lock_file(user: &PackageUser) -> String {

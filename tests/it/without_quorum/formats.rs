@@ -218,19 +218,12 @@ async fn no_client_gets_an_older_index(reader: &Client) {
         (mirrored.as_str(), "\"99999-00\""),
         ("/npm/@acme%2fkit", "\"99999-00\""),
         ("/npm/pad", "\"p1.99999-00\""),
+        ("/gems/versions", "\"ab\""),
+        ("/gems/info/acme_kit", "\"ab\""),
+        ("/gems/info/pad", "\"ab\""),
     ] {
         let answer = reader.try_send(Method::GET, path, None, &[("if-none-match", etag)]).await;
         answer.expect("the node answers").expect_status(503);
-    }
-
-    // Bundler keeps a longer file, and updates a shorter one.
-    for path in ["/gems/versions", "/gems/info/acme_kit", "/gems/info/pad"] {
-        for (range, statuses) in [("bytes=99999-", 304..=304), ("bytes=3-", 200..=206)] {
-            let headers = [("if-none-match", "\"ab\""), ("range", range)];
-            let answer = reader.try_send(Method::GET, path, None, &headers).await;
-            let status = answer.expect("the node answers").status;
-            assert!(statuses.contains(&status), "{path} {range}: {status}");
-        }
     }
 }
 

@@ -27,15 +27,14 @@ use super::public::{self, Subject};
 use super::request::PackageRequest;
 use super::upload;
 use crate::api::package::owners::{add_owners, remove_owners};
-use crate::error::{ApiError, not_modified};
+use crate::error::ApiError;
 use crate::limits::GEMS_PER_REQUEST_MAX;
 use crate::request::body::IncomingBody;
 use crate::request::credential::sent_secret;
-use crate::request::lookup::{package_parts, packages, read_access, try_catch_up};
+use crate::request::lookup::{catch_up, package_parts, packages, read_access};
 use crate::request::query::parameter;
 use crate::response::etag;
 use crate::response::protocol::is_list_of_gems;
-use crate::response::ranges::wanted_part;
 
 const TEXT: &str = "text/plain; charset=utf-8";
 const JSON: &str = "application/json";
@@ -121,9 +120,7 @@ async fn index_file(request: &PackageRequest, wanted: IndexFile) -> Result<Respo
     let mut found = render(request, &wanted).await?;
     let is_known = etag::matches(&request.headers, &found.etag);
     if request.headers.contains_key(IF_NONE_MATCH) && !is_known {
-        if !try_catch_up(&request.app).await? && has_longer_file(request, &found.bytes) {
-            return Ok(not_modified());
-        }
+        catch_up(&request.app).await?;
         found = render(request, &wanted).await?;
     }
     let access = match &wanted {
@@ -131,11 +128,6 @@ async fn index_file(request: &PackageRequest, wanted: IndexFile) -> Result<Respo
         IndexFile::Info(id) => read_access(&request.app, id),
     };
     Ok(answer(request, access, TEXT, found))
-}
-
-/// Bundler requests a range from the last byte that it has. Publishes make a file longer, so without a quorum, this shows which copy is newer.
-fn has_longer_file(request: &PackageRequest, ours: &[u8]) -> bool {
-    wanted_part(&request.headers, "", ours.len() as u64).is_err()
 }
 
 async fn render(request: &PackageRequest, wanted: &IndexFile) -> Result<Document, ApiError> {

@@ -13,11 +13,11 @@ use cratekeeper_mirror::public::work::UNPACKING;
 use cratekeeper_services::app::App;
 use http::header::IF_NONE_MATCH;
 
-use super::{find, has_longer_file};
-use crate::error::{ApiError, not_modified};
+use super::find;
+use crate::error::ApiError;
 use crate::files::public::{self, Subject};
 use crate::files::request::PackageRequest;
-use crate::request::lookup::{catch_up, try_catch_up};
+use crate::request::lookup::catch_up;
 
 /// Maximum number of gems that the upstream is asked for because of one file.
 const ASKED_MAX: usize = 4;
@@ -48,12 +48,7 @@ pub(super) async fn info(
     let mut found = list().await?;
     let is_sent = found.as_ref().is_some_and(|it| it.status().is_success());
     if is_sent && request.headers.contains_key(IF_NONE_MATCH) {
-        if !try_catch_up(&request.app).await?
-            && let Some(ours) = Box::pin(public::list_bytes(request, Format::Gem, name)).await?
-            && has_longer_file(request, &ours)
-        {
-            return Ok(Some(not_modified()));
-        }
+        catch_up(&request.app).await?;
         found = list().await?;
     }
     Ok(found.inspect(|_| mirror.gem_dependencies.note(id)))

@@ -16,11 +16,11 @@ use cratekeeper_services::app::{App, ReadAccess};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH, VARY};
 use http::{HeaderName, HeaderValue};
 
-use super::{TEXT, has_longer_file, with_checksum};
+use super::{TEXT, with_checksum};
 use crate::error::{ApiError, not_modified};
 use crate::files::documents::Document;
 use crate::files::request::PackageRequest;
-use crate::request::lookup::{packages, try_catch_up};
+use crate::request::lookup::{catch_up, packages};
 use crate::request::read_blocking::read_blocking;
 use crate::response::caching::revalidated;
 use crate::response::compressed::{Encoding, compressed_once};
@@ -55,9 +55,7 @@ pub(super) async fn answer(
     let mut list = current(request, mirror).await?;
     let is_known = |list: &List| etag::matches(&request.headers, &list.document.etag);
     if request.headers.contains_key(IF_NONE_MATCH) && !is_known(&list) {
-        if !try_catch_up(&request.app).await? && has_longer_file(request, &list.document.bytes) {
-            return Ok(not_modified());
-        }
+        catch_up(&request.app).await?;
         list = current(request, mirror).await?;
     }
     let mut response = if is_known(&list) { not_modified() } else { send(request, &list).await? };
