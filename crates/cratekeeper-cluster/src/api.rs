@@ -329,6 +329,9 @@ pub enum ReadError {
     /// The node has not joined a cluster, or is not yet caught up.
     #[error("this node is not ready")]
     NotReady,
+    /// Blob storage has shown that the registry continues without this node.
+    #[error("this node is cut off from the others")]
+    CutOff,
 }
 
 impl From<tokio::task::JoinError> for ReadError {

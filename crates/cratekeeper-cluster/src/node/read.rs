@@ -144,8 +144,14 @@ impl Node {
     /// See `Cluster::wait_current`.
     pub(crate) async fn wait_current(&self) -> Result<(), ReadError> {
         if self.cut_off().is_some() && self.expects_no_leader() {
-            return Err(ReadError::Behind);
+            return Err(ReadError::CutOff);
         }
+        let waited = self.wait_readable().await;
+        // That wait succeeds on a node that has not caught up since its start.
+        if self.cut_off().is_some() { Err(ReadError::CutOff) } else { waited }
+    }
+
+    async fn wait_readable(&self) -> Result<(), ReadError> {
         while self.health.has_caught_up() && !self.host.lease.wait_readable().await {
             if self.delay().is_none() {
                 return Err(ReadError::Behind);

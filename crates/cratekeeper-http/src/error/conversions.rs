@@ -117,6 +117,9 @@ impl From<ReadError> for ApiError {
             ReadError::NotReady => {
                 ApiError::unavailable("this node is not ready yet; try again in a moment")
             }
+            ReadError::CutOff => ApiError::unavailable(
+                "this node is cut off from the others, so it probably lacks recent changes; try again",
+            ),
         }
     }
 }

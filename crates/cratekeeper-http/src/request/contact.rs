@@ -33,8 +33,6 @@ const NEED_NO_QUORUM: [&str; 9] = [
     "/v2/token",
 ];
 const BUILDS_WORK: &str = "Builds still work with versions that were used here before";
-const CUT_OFF: &str =
-    "this node is cut off from the others, so it probably lacks recent changes; try again";
 
 /// Returns whether this node serves reads only because of `registry.reads_without_quorum_seconds`.
 pub(crate) fn serves_without_quorum(app: &App) -> bool {
@@ -64,8 +62,8 @@ pub async fn confirmed_first(
         }
         if must_ask && !is_read {
             let _ = timeout(CHANGE_TIMEOUT, cluster.wait_current()).await;
-        } else if must_ask && let Err(error) = wait_readable(app).await {
-            return error.into_response();
+        } else if must_ask && let Err(error) = cluster.wait_current().await {
+            return ApiError::from(error).into_response();
         }
         answer(request).await
     });
@@ -80,15 +78,6 @@ pub async fn confirmed_first(
         add_outage_note(&mut response, BUILDS_WORK);
     }
     response
-}
-
-async fn wait_readable(app: &App) -> Result<(), ApiError> {
-    let waited = app.cluster.wait_current().await;
-    // The wait can succeed on a node that has not caught up since its start.
-    if app.cluster.is_cut_off() {
-        return Err(ApiError::unavailable(CUT_OFF));
-    }
-    Ok(waited?)
 }
 
 /// A node that is cut off serves no packages, but its page **Cluster** must explain why.
