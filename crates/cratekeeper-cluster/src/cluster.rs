@@ -31,6 +31,7 @@ use crate::api::{
     CommandOutcome, Delay, DryRunEvents, ExecuteError, Failure, MembershipError, NodeOptions,
     ReadError, Readiness, RebuildOutcome, Request, StartError, StoreOwner,
 };
+use crate::condition::Fault;
 use crate::node::gauges::Gauges;
 use crate::node::{Node, storage};
 use crate::store;
@@ -87,8 +88,8 @@ impl Cluster {
     }
 
     /// Returns when this node has everything that was acknowledged before the call, or when no leader has answered for 1.6 seconds. Fails
-    /// if the node still lacks something then. While the node catches up after its start, this returns immediately, because each query
-    /// checks that.
+    /// if the node still lacks something then, or is cut off. While the node catches up after its start, this returns immediately, because
+    /// each query checks that.
     pub fn wait_current(&self) -> BoxFuture<'_, Result<(), ReadError>> {
         self.node.wait_current().boxed()
     }
@@ -123,6 +124,11 @@ impl Cluster {
     /// Whether the disk has enough free space. Without it, a node accepts no changes, and no uploads that belong to a change.
     pub fn has_room(&self) -> bool {
         self.node.health().has_room()
+    }
+
+    /// Whether the last check of blob storage could not read from it. The checks are ten seconds apart.
+    pub fn lacks_blob_storage(&self) -> bool {
+        self.node.health().diagnosis().fault == Some(Fault::BlobReads)
     }
 
     pub fn readiness(&self) -> Readiness {

@@ -7,7 +7,7 @@ use std::fs;
 use cratekeeper_domain::limits::UPSTREAM_EVENTS_PER_FILE;
 use cratekeeper_tests::{
     Cargo, Cluster, Node, Package, S3Server, Scratch, Setup, Upstream, mirrored_crate_path,
-    mirroring_crates, wait_until,
+    mirrored_index_path, mirroring_crates, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
@@ -110,4 +110,31 @@ async fn an_offline_mirror_serves_a_bundle_without_the_bucket() {
 
     s3.kill();
     assert_builds_work(&closed, "offline").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_offline_mirror_offers_a_tarball_that_another_has_stored() {
+    let (upstream, scratch) = (Upstream::start().await, Scratch::new());
+    for version in ["1.0.0", "1.0.1"] {
+        upstream.add(&Package::new("serde", version));
+    }
+    let s3 = S3Server::start(&scratch).await;
+    let setup = mirroring_crates(1, &upstream).set("upstream.other", upstream.settings());
+    let setup = setup.set("cache.prefetch_crates", false);
+    let mut cluster = setup.store(s3.store()).start_in(scratch).await;
+    let (admin, index) = (cluster.admin(), mirrored_index_path("serde"));
+    admin.get(&index).await.expect_ok("the index file");
+    admin.get("/upstream/other/crates/serde/1.0.0/download").await.expect_ok("serde");
+    admin.recorded("license_read", 1).await;
+
+    let node = &mut cluster.nodes[0];
+    node.stop().await;
+    fs::remove_dir_all(node.directory.join("cache")).expect("a cache");
+    node.set("upstream.crates-io.offline", true);
+    node.start_and_wait().await;
+
+    let lines = admin.get(&index).await.expect_ok("the index file").text();
+    let yanked: Vec<bool> = lines.lines().map(|line| line.contains(r#""yanked":true"#)).collect();
+    assert_eq!(yanked, [false, true], "{lines}");
+    admin.get(&mirrored_crate_path("serde", "1.0.0")).await.expect_ok("the stored version");
 }

@@ -27,62 +27,47 @@ pub(super) async fn offline_file(
     krate: &UpstreamCrateId,
     file: &Arc<UpstreamFile>,
 ) -> Result<Arc<UpstreamFile>, ApiError> {
-    let exact = Box::pin(file.offline.get_or_try_init(|| async {
-        let Uncached { mut missing, unknown } = Uncached::of(app, krate, file).await?;
-        let absent = missing_tarballs(&app.store, unknown).await?;
-        missing.extend(absent);
-        with_yanked(krate, file, missing).await
-    }));
-    let Some(cache) = app.store.cache() else {
-        return exact.await.cloned();
-    };
-    if let Ok(Ok(marked)) = timeout(LOOKUP_TIME_MAX, exact).await {
+    if let Some(marked) = file.offline.get() {
         return Ok(Arc::clone(marked));
     }
-
-    // In doubt, a version stays visible. Otherwise, an outage would make cargo select an older one.
-    let Uncached { mut missing, mut unknown } = Uncached::of(app, krate, file).await?;
-    unknown.retain(|(_, checksum)| cache.is_unstored_crate(checksum));
-    missing.extend(unknown.into_iter().map(|(version, _)| version));
-    with_yanked(krate, file, missing).await
-}
-
-/// The versions without a copy in the disk cache.
-#[derive(Default)]
-struct Uncached {
-    missing: BTreeSet<Version>,
-    /// Only the store knows whether it has these.
-    unknown: Vec<(Version, Checksum)>,
-}
-
-impl Uncached {
-    /// A mirror records the license of each tarball that it stores. So a node that has prefetched them all needs no bucket.
-    async fn of(
-        app: &App,
-        krate: &UpstreamCrateId,
-        file: &UpstreamFile,
-    ) -> Result<Uncached, ApiError> {
-        let recorded = if app.store.cache().is_some() {
-            let (cluster, id) = (app.cluster.clone(), krate.clone());
-            spawn_blocking(move || cluster.upstream_crate(&id)).await??
-        } else {
-            None
-        };
-
-        let mut uncached = Uncached::default();
-        for (version, tarball) in &file.tarballs {
-            if app.store.cached_bytes(tarball.checksum.into()).is_some() {
-                continue;
-            }
-            let known = recorded.as_ref().and_then(|it| it.versions.get(version));
-            if known.is_some_and(|it| it.license.is_none()) {
-                uncached.missing.insert(version.clone());
-            } else {
-                uncached.unknown.push((version.clone(), tarball.checksum));
-            }
-        }
-        Ok(uncached)
+    let exact = || exact_file(app.store.clone(), krate.clone(), Arc::clone(file));
+    let Some(cache) = app.store.cache() else {
+        return Box::pin(exact()).await;
+    };
+    // The lookups for a crate with many versions continue after the timeout, so that later requests get their result.
+    if !app.cluster.lacks_blob_storage()
+        && let Ok(Ok(Ok(marked))) = timeout(LOOKUP_TIME_MAX, tokio::spawn(exact())).await
+    {
+        return Ok(marked);
     }
+
+    // A mirror records the license of each tarball that it stores. Such a version stays visible, or an outage would make cargo select an older one.
+    let (cluster, id) = (app.cluster.clone(), krate.clone());
+    let recorded = spawn_blocking(move || cluster.upstream_crate(&id)).await??.unwrap_or_default();
+    let missing = uncached(&app.store, file).into_iter().filter_map(|(version, checksum)| {
+        let lacks_license = recorded.versions.get(&version).is_some_and(|it| it.license.is_none());
+        (lacks_license || cache.is_unstored_crate(&checksum)).then_some(version)
+    });
+    with_yanked(krate, file, missing.collect()).await
+}
+
+/// Asks blob storage, and keeps the result with the file.
+async fn exact_file(
+    store: Store,
+    krate: UpstreamCrateId,
+    file: Arc<UpstreamFile>,
+) -> Result<Arc<UpstreamFile>, ApiError> {
+    let marked = file.offline.get_or_try_init(|| async {
+        let missing = missing_tarballs(&store, uncached(&store, &file)).await?;
+        with_yanked(&krate, &file, missing).await
+    });
+    marked.await.cloned()
+}
+
+/// Returns the versions without a copy in the disk cache.
+fn uncached(store: &Store, file: &UpstreamFile) -> Vec<(Version, Checksum)> {
+    let versions = file.tarballs.iter().map(|(version, it)| (version.clone(), it.checksum));
+    versions.filter(|(_, checksum)| store.cached_bytes((*checksum).into()).is_none()).collect()
 }
 
 async fn with_yanked(
