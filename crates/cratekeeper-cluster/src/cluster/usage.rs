@@ -1,6 +1,6 @@
 //! Queries about the space in the store. They ignore reading limits, and those for all packages block for a moment.
 
-use cratekeeper_domain::PackageId;
+use cratekeeper_domain::{Checksum, PackageId, UpstreamName};
 
 use super::Cluster;
 use crate::api::{MirrorUsage, MirroredTarball, PackageUsage, ReadError, StoreUsage};
@@ -30,6 +30,15 @@ impl Cluster {
     /// Returns them in the order of their upstreams.
     pub fn mirrored_tarballs(&self) -> Result<Vec<MirroredTarball>, ReadError> {
         Ok(queries::tarballs(&self.node.state().live())?)
+    }
+
+    /// Returns whether `mirrored_tarballs` contains this one.
+    pub fn has_mirrored_tarball(
+        &self,
+        upstream: &UpstreamName,
+        checksum: &Checksum,
+    ) -> Result<bool, ReadError> {
+        Ok(queries::has_tarball(&self.node.state().live(), upstream, checksum)?)
     }
 
     pub fn store_usage(&self) -> Result<StoreUsage, ReadError> {

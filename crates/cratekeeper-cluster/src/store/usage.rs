@@ -26,7 +26,8 @@ use bytes::Bytes;
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_domain::{
     Checksum, CrateEvent, Event, ImageEvent, ImageName, Mark, ObjectId, PackageEvent, PublicEvent,
-    StoredArchive, StreamId, Upload, UpstreamCrateId, UpstreamEvent, UseEvent, day_of,
+    StoredArchive, StreamId, Upload, UpstreamCrateId, UpstreamEvent, UpstreamName, UseEvent,
+    day_of,
 };
 use cratekeeper_wire::pb::state::{UsageFile, UsageReleaseRow, UsageRow};
 use ledger::Ledger;
@@ -243,12 +244,17 @@ fn note_tarball(
     checksum: &Checksum,
     day: u32,
 ) -> Result<(), StorageError> {
-    let mut key = named(TARBALLS, format_args!("{}\0", krate.upstream()));
-    key.extend_from_slice(&checksum.0);
+    let key = tarball_key(krate.upstream(), checksum);
     if staged.get(Family::Meta, &key)?.is_none() {
         staged.put(Family::Meta, &key, day.to_be_bytes().to_vec());
     }
     Ok(())
+}
+
+fn tarball_key(upstream: &UpstreamName, checksum: &Checksum) -> Vec<u8> {
+    let mut key = named(TARBALLS, format_args!("{upstream}\0"));
+    key.extend_from_slice(&checksum.0);
+    key
 }
 
 fn stored_file(object: Option<ObjectId>, checksum: &Checksum, bytes: u64) -> UsageFile {

@@ -46,6 +46,11 @@ impl DownloadedVersions {
     pub fn missing_day(&self) -> Option<Date> {
         self.coverage.missing_day()
     }
+
+    /// Returns whether versions may be missing because blob storage has failed.
+    pub fn has_failed(&self) -> bool {
+        self.coverage.store_failed
+    }
 }
 
 /// The lines that a question is about.

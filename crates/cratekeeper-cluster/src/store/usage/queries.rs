@@ -4,7 +4,7 @@ use cratekeeper_domain::{Checksum, Format, Owner, PackageId, TeamName, UpstreamN
 use cratekeeper_wire::pb::state::UsageRow;
 
 use super::ledger::history_of;
-use super::{MIRRORS, PACKAGES, RETIRED, ROWS, STORE, TARBALLS, package_key};
+use super::{MIRRORS, PACKAGES, RETIRED, ROWS, STORE, TARBALLS, package_key, tarball_key};
 use crate::api::{MirrorUsage, MirroredTarball, PackageUsage, StoreUsage};
 use crate::store::database::Database;
 use crate::store::error::StorageError;
@@ -70,6 +70,14 @@ pub(crate) fn tarballs(database: &Database) -> Result<Vec<MirroredTarball>, Stor
         Ok(())
     })?;
     Ok(tarballs)
+}
+
+pub(crate) fn has_tarball(
+    database: &Database,
+    upstream: &UpstreamName,
+    checksum: &Checksum,
+) -> Result<bool, StorageError> {
+    Ok(Moment::now(database).get(Family::Meta, &tarball_key(upstream, checksum))?.is_some())
 }
 
 pub(crate) fn store(database: &Database) -> Result<StoreUsage, StorageError> {

@@ -77,8 +77,11 @@ impl Changes {
                     StreamId::Crate(name),
                     Event::Crate(CrateEvent::VersionRemoved { version, .. }),
                 ) => {
-                    let found = app.cluster.version(name, version)?;
-                    changes.removed.extend(found.map(|(summary, _)| summary.checksum));
+                    if let Some((summary, _)) = app.cluster.version(name, version)?
+                        && !is_mirrored(app, &summary.checksum)?
+                    {
+                        changes.removed.push(summary.checksum);
+                    }
                 }
                 (StreamId::Use(krate, _), Event::Use(UseEvent::VersionUsed { checksum, .. }))
                 | (
@@ -93,12 +96,6 @@ impl Changes {
                 }
                 _ => {}
             }
-        }
-
-        // A mirror can have the same tarball as a removed version.
-        if !changes.removed.is_empty() {
-            let mirrored = app.cluster.mirrored_tarballs()?;
-            changes.removed.retain(|checksum| mirrored.iter().all(|it| it.checksum != *checksum));
         }
         Ok(changes)
     }
@@ -119,4 +116,14 @@ impl Changes {
         self.omitted += self.wanted.len().saturating_sub(CRATES_MAX);
         self.wanted.truncate(CRATES_MAX);
     }
+}
+
+/// A mirror can have the same tarball as a private version.
+fn is_mirrored(app: &App, checksum: &Checksum) -> Result<bool, ReadError> {
+    for mirror in app.mirrors.all() {
+        if app.cluster.has_mirrored_tarball(&mirror.name, checksum)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::ensure;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{UpstreamName, day_of, start_of_day};
 use cratekeeper_services::app::App;
@@ -60,6 +61,8 @@ pub(super) async fn keep_ranking(app: &App, cache: &DiskCache) {
 
 async fn recently_used(app: &App, upstream: UpstreamName) -> anyhow::Result<Vec<WantedCrate>> {
     let downloaded = app.downloaded_by.downloaded(&upstream, RECENT_DAYS).await;
+    ensure!(!downloaded.has_failed(), "cannot read the download records in blob storage");
+
     let used_ms = start_of_day(day_of(app.cluster.time_ms()).saturating_sub(RECENT_DAYS));
     let cluster = app.cluster.clone();
     let reading = spawn_blocking(move || {
