@@ -216,7 +216,7 @@ fn founder_problem(
     match cluster.is_own_claim(&holder) {
         Ok(true) => None,
         Ok(false) => Some(format!(
-            "{place} belongs to another registry with the same cluster ID: the file CLUSTER there contains `{claim}`. This registry deletes no packages there. Give it its own store. If the other one is permanently gone, write `{}` to that file",
+            "{place} belongs to another registry with the same cluster ID: the file CLUSTER there contains `{claim}`. This registry deletes no packages there. Give it its own copy of the store, and write `{}` to the file CLUSTER in that copy. If the other registry is permanently gone, you need no copy",
             written(owner)
         )),
         Err(error) => Some(format!("cannot check who owns {place}: {}", with_causes(&error))),
