@@ -134,7 +134,12 @@ impl Node {
     }
 
     fn record_timeout(&self) -> Duration {
-        if self.member().is_some() { PROBE_TIMEOUT } else { STORE_TIMEOUT }
+        match self.member() {
+            None => STORE_TIMEOUT,
+            // The store can be a directory on the same slow disk, where a write needs two syncs.
+            Some(_) if self.delay().is_some() => 2 * PROBE_TIMEOUT,
+            Some(_) => PROBE_TIMEOUT,
+        }
     }
 
     fn write_starts(&self, starts: u64) -> Result<(), Problem> {
