@@ -11,8 +11,8 @@ services:
     environment:
       CRATEKEEPER_HTTP__PUBLIC_URL: ${PUBLIC_URL:-http://localhost:8080}
       CRATEKEEPER_CLUSTER__ID: ${CLUSTER_ID:-compose-single}
-      # There is no other container in this network.
-      CRATEKEEPER_PEER__INSECURE: "true"
+      # There are no other nodes, so this port stays closed.
+      CRATEKEEPER_PEER__LISTEN: 127.0.0.1:8081
       CRATEKEEPER_TARBALLS__KIND: disk
       CRATEKEEPER_TARBALLS__DIRECTORY: /var/lib/cratekeeper/tarballs
     ports:

@@ -26,6 +26,45 @@ fn peer_ip(place: usize) -> IpAddr {
     Ipv4Addr::new(127, 0, 0, last).into()
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sole_member_opens_its_peer_port_only_with_a_certificate() {
+    let mut cluster = Setup::nodes(1).spares(1).start().await;
+    let (authority, at) = (Authority::new("nodes"), cluster.scratch.path().to_owned());
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].set("peer.insecure", false);
+    cluster.nodes[0].start_and_wait().await;
+    assert!(TcpStream::connect(cluster.nodes[0].peer).await.is_err(), "the port is open");
+    cluster.admin().publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a publish");
+
+    cluster.nodes[0].stop().await;
+    for (place, node) in cluster.nodes.iter_mut().enumerate() {
+        secure_peers(node, place, &authority, &at);
+    }
+    let founder = cluster.nodes[0].peer.to_string();
+    cluster.nodes[1].set("cluster.peers", vec![founder]);
+    for node in &mut cluster.nodes {
+        node.start_and_wait().await;
+    }
+    cluster.admin_at(1).download("anvils", "1.0.0").await.expect_ok("a download");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn members_on_loopback_keep_their_peer_ports_with_a_warning() {
+    let mut cluster = Setup::nodes(2).start().await;
+    for node in &mut cluster.nodes {
+        node.kill();
+        node.set("peer.insecure", false);
+    }
+    cluster.nodes.iter_mut().for_each(Node::start);
+
+    for (place, node) in cluster.nodes.iter().enumerate() {
+        wait_until("the node is ready", async || node.ready().await).await;
+        let package = Package::new("anvils", &format!("1.0.{place}"));
+        cluster.admin_at(place).publish(&package).await.expect_ok("a publish");
+        assert!(node.said().contains("every user of this machine can join"), "{}", node.name);
+    }
+}
+
 /// Gives a node its own address, with a certificate for it.
 fn secure_peers(
     node: &mut Node,

@@ -214,7 +214,7 @@ const NODE_LAYERS: Layers = Layers {
         "dev simulation",
         "serve",
         "routes",
-        "observe openapi",
+        "certificates observe openapi",
         "config",
         "secret_file",
     ],

@@ -121,12 +121,17 @@ impl Records {
     }
 }
 
+/// For nodes that have peers on loopback, without certificates or `peer.insecure`.
+pub const PLAIN_TEXT_WARNING: &str = "the nodes use plain text, so every user of this machine can join the cluster and become an administrator. Set peer.tls_certificate, peer.tls_key and peer.tls_ca on all nodes, or accept that with peer.insecure = true";
+
 /// Everything that a node needs to start. No field has a default, and the server's configuration has validated all of them.
 #[derive(Clone)]
 pub struct NodeOptions {
     pub data_dir: PathBuf,
     /// Where the peer service listens.
     pub peer_listen: SocketAddr,
+    /// If false, the peer port opens only if the data directory has other members.
+    pub expects_peers: bool,
     /// `host:port` at which other nodes reach this one.
     pub peer_address: String,
     /// Name shown in status (`cratekeeper-0`).

@@ -104,6 +104,7 @@ impl Place {
         NodeOptions {
             config_hash: String::new(),
             data_dir: self.data_dir(node),
+            expects_peers: true,
             peer_listen: self.addresses[node].parse().expect("an address"),
             peer_address: self.addresses[node].clone(),
             name: format!("node-{node}"),

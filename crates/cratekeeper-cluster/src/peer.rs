@@ -46,7 +46,7 @@ pub(crate) use host::{
 pub(crate) use newest_vote::NewestVote;
 pub(crate) use peers::Peers;
 pub(crate) use reports::{About, AppliedReport};
-pub(crate) use server::bind;
+pub(crate) use server::{BoundPeer, bind};
 pub(crate) use slow_disks::EarlyVote;
 pub(crate) use tls::PeerCertificates;
 pub use tls::check_peer_certificate;

@@ -19,8 +19,8 @@ use cratekeeper_cluster::{Failure, needs_another_volume};
 use cratekeeper_services::tasks::keep_running;
 
 use crate::config::{
-    environment, ignored_settings, low_level_warning, one_line, path_warning, relative_store,
-    without_passwords,
+    environment, ignored_settings, low_level_warning, one_line, path_warning, plain_text_warning,
+    relative_store, without_passwords,
 };
 use crate::observe::{self, LevelSwitch};
 use crate::{dev, serve};
@@ -106,7 +106,13 @@ async fn serve(arguments: ServeArguments) -> anyhow::Result<()> {
     settings.apply_memory_budget();
     let ignored = ignored_settings(environment());
     let about_path = path_warning(&settings.http.public_url);
-    let others = [relative_store(&config), about_path, proxy_warning(), low_level_warning(&config)];
+    let others = [
+        relative_store(&config),
+        about_path,
+        proxy_warning(),
+        low_level_warning(&config),
+        plain_text_warning(&config, &settings),
+    ];
     for warning in ignored.into_iter().chain(others.into_iter().flatten()) {
         tracing::warn!("{warning}");
     }

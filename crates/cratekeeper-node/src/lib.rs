@@ -1,5 +1,6 @@
 //! A node of the registry, and the commands that run or repair one. `cli` adds them to the program, and `serve` starts a node.
 
+mod certificates;
 mod cli;
 mod config;
 mod dev;

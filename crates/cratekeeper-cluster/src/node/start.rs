@@ -1,6 +1,7 @@
 //! Starts a node: checks and opens its data directory before it serves anything, and gives the peer service what it needs.
 
 use std::io;
+use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::{Failure, MembershipError, NodeOptions, Start, StartError};
+use crate::api::{Failure, MembershipError, NodeOptions, PLAIN_TEXT_WARNING, Start, StartError};
 use crate::cookie_key::CookieKey;
 use crate::delays::Delays;
 use crate::disk_space;
@@ -23,7 +24,7 @@ use crate::node::shared_store::StoreUse;
 use crate::node::volume::{certificates, open_volume};
 use crate::node::{Node, storage};
 use crate::node_file::NodeFile;
-use crate::peer::{self, AppliedReport, Dialer, PeerCertificates, PeerHost};
+use crate::peer::{self, AppliedReport, BoundPeer, Dialer, PeerCertificates, PeerHost};
 use crate::raft::log_store::LogStore;
 use crate::read_lease::{LeaseTimeouts, ReadLease};
 use crate::store::{STATE_FORMAT, State};
@@ -37,6 +38,33 @@ struct Stores {
     state: State,
 }
 
+/// Returns `None` for a node that needs no peer port. In plain text, whoever reaches that port can join, and become an administrator.
+fn peer_listen(options: &NodeOptions, state: &State) -> Result<Option<SocketAddr>, StartError> {
+    if options.expects_peers {
+        return Ok(Some(options.peer_listen));
+    }
+    let stored = state.live().membership();
+    let stored =
+        stored.map_err(|error| while_starting(&options.data_dir, "read the members", error))?;
+    if stored.membership().nodes().count() <= 1 {
+        tracing::info!(
+            "the peer port stays closed, because this node is alone. To add nodes, set peer.tls_certificate, peer.tls_key and peer.tls_ca"
+        );
+        return Ok(None);
+    }
+
+    tracing::warn!("{PLAIN_TEXT_WARNING}");
+    Ok(Some(options.peer_listen))
+}
+
+async fn bind(listen: Option<SocketAddr>) -> Result<Option<BoundPeer>, StartError> {
+    let Some(listen) = listen else { return Ok(None) };
+    let bound = peer::bind(listen).await.map_err(|error| {
+        StartError::Refused(format!("cannot listen on peer address {listen}: {error}"))
+    })?;
+    Ok(Some(bound))
+}
+
 impl Node {
     pub(crate) async fn start(options: NodeOptions) -> Result<Arc<Node>, StartError> {
         let thread =
@@ -45,16 +73,6 @@ impl Node {
         let founds = matches!(options.start, Start::Found { .. });
         check_unfinished(&options.data_dir, &file, founds && options.restore.is_some())?;
         let tls = certificates(&options, &file)?;
-        // Connections and the peer service run on the Raft runtime, even if tasks of another runtime use them.
-        let listen = options.peer_listen;
-        let dialer_tls = tls.clone();
-        let bound =
-            thread.spawn(async move { (peer::bind(listen).await, Dialer::new(dialer_tls)) }).await;
-        let (bound, dialer) =
-            bound.map_err(|error| storage("start the peer service", io::Error::other(error)))?;
-        let bound = bound.map_err(|error| {
-            StartError::Refused(format!("cannot listen on peer address {listen}: {error}"))
-        })?;
         // Create both before NODE names a node. After that, a missing one means that the volume has lost data.
         let data_dir = &options.data_dir;
         let log = LogStore::open(&data_dir.join("raftlog"))
@@ -66,6 +84,15 @@ impl Node {
         )
         .map_err(|error| while_starting(data_dir, "open the state", error))?;
         feature_level::check(&state, &options)?;
+
+        // Connections and the peer service run on the Raft runtime, even if tasks of another runtime use them.
+        let (listen, dialer_tls) = (peer_listen(&options, &state)?, tls.clone());
+        let bound = thread.spawn(async move { (bind(listen).await, Dialer::new(dialer_tls)) });
+        let (bound, dialer) = bound
+            .await
+            .map_err(|error| storage("start the peer service", io::Error::other(error)))?;
+        let bound = bound?;
+
         let node = Node::new(options, file, Stores { log, state }, dialer, thread);
         let host = node.host.clone();
         if let Some(tls) = &tls {
@@ -73,7 +100,9 @@ impl Node {
         }
         // Clients can upload tarballs before this node is a member.
         node.use_store(StoreUse::NotCompared);
-        node.keep_running("answer other nodes", bound.serve(host, tls));
+        if let Some(bound) = bound {
+            node.keep_running("answer other nodes", bound.serve(host, tls));
+        }
         let entering = node.clone();
         node.keep_running("enter the cluster", async move {
             if let Err(why) = entering.enter().await

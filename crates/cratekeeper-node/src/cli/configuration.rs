@@ -18,8 +18,8 @@ use super::{ConfigurationArguments, Output, print};
 use crate::config::{
     ConfigFile, InvalidConfiguration, LastSources, MirrorArguments, MirrorContext, Settings,
     Sources, StartSettings, TarballSettings, commented, environment, for_one_machine,
-    ignored_settings, json, load, low_level_warning, path_warning, relative_store, toml_text,
-    validate, with_ca_from_environment,
+    ignored_settings, json, load, low_level_warning, path_warning, plain_text_warning,
+    relative_store, toml_text, validate, with_ca_from_environment,
 };
 use crate::serve::open_store;
 
@@ -177,6 +177,7 @@ fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
     warnings.extend(relative_store(config));
     warnings.extend(proxy_warning());
     warnings.extend(low_level_warning(config));
+    warnings.extend(plain_text_warning(config, settings));
     warnings.extend(path_warning(&settings.http.public_url));
     if !sign_in_is_secure(&settings.http.public_url) {
         warnings.push("http.public_url is not HTTPS. Others on the network can read the tokens with which people sign in".to_owned());

@@ -182,7 +182,8 @@ pub(super) struct Peer {
     /// Whether a node's certificate must name the cluster, as a URI `cratekeeper://<cluster.id>` in its alternative names. A
     /// certificate that names any cluster must always name this one.
     pub(super) require_cluster_in_certificate: bool,
-    /// Whether nodes may use plain text on an address that other machines can reach.
+    /// Whether nodes may use plain text on an address that other machines can reach. Whoever reaches it can then become an administrator.
+    /// A single node without this key, certificates or `cluster.peers` opens no peer port.
     pub(super) insecure: bool,
     /// Maximum rate for sending a snapshot to another node, in bytes per second. Default: no limit.
     pub(super) snapshot_bytes_per_second: Option<u64>,

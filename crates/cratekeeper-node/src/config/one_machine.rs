@@ -41,7 +41,7 @@ pub(crate) fn for_one_machine(
 public_url = {public_url}
 
 [peer]
-# There are no other nodes.
+# There are no other nodes, so this port stays closed.
 listen = "127.0.0.1:8081"
 
 [cluster]

@@ -41,6 +41,8 @@ pub(crate) struct Settings {
     pub(crate) listen: ListenSettings,
     pub(crate) http: HttpSettings,
     pub(crate) peer_listen: SocketAddr,
+    /// Whether the configuration shows that other nodes may connect.
+    pub(crate) expects_peers: bool,
     pub(crate) peer_address: String,
     pub(crate) peer_tls: Option<PeerTls>,
     pub(crate) ops_listen: SocketAddr,

@@ -25,6 +25,7 @@ use anyhow::{Error, anyhow};
 pub(crate) use backup::{Stores, stores};
 pub(crate) use cluster::{cluster_id, restored_start};
 pub(crate) use images::path_warning;
+pub(crate) use peer::plain_text_warning;
 pub(crate) use registry::low_level_warning;
 pub(crate) use tarballs::{encryption, relative_store};
 pub(super) use upstream::upstream;
@@ -62,8 +63,11 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
     let tarballs = tarballs::settings(config)?;
     let http = http::settings(config, &data_dir)?;
     let backup = backup::settings(config, &tarballs)?;
+    let start = cluster::start(&config.cluster, &name, role)?;
+    let peer_address = peer::advertised(&config.peer, &host, peer_listen)?;
     Ok(Settings {
-        start: cluster::start(&config.cluster, &name, role)?,
+        expects_peers: peer::expects_peers(&config.peer, &start, &peer_address),
+        start,
         name,
         role,
         required_hash: required_hash(config)?,
@@ -85,7 +89,7 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
         webhooks: webhook::webhooks(config)?,
         http,
         peer_listen,
-        peer_address: peer::advertised(&config.peer, &host, peer_listen)?,
+        peer_address,
         peer_tls: peer::tls(&config.peer, peer_listen)?,
         ops_listen: address("ops.listen", &config.ops.listen)?,
         raft: cluster::raft(&config.cluster)?,

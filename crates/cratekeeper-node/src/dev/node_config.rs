@@ -9,6 +9,7 @@ use url::Url;
 
 use super::DevArguments;
 use super::directory::{Directory, NodeEntry, replace};
+use crate::certificates::{NewArguments, issue};
 use crate::config::{removed_key, snippet};
 
 const FILE_HEADER: &str = "# `cratekeeper dev` writes this file at every start. Use `--set section.key=value` to change a setting.\n\n";
@@ -43,6 +44,9 @@ pub(super) fn write(
             Some(key) => _ = remove(&mut config, key),
             None => merge(&mut config, snippet(assignment)?.parse()?),
         }
+    }
+    if entries.len() > 1 {
+        secure_peers(&mut config, directory, entry)?;
     }
     enable_formats(&mut config);
     serve_localhost(&mut config);
@@ -94,6 +98,28 @@ fn render(
 fn path_text(path: &Path) -> anyhow::Result<String> {
     let text = path.to_str().map(str::to_owned);
     text.with_context(|| format!("{} is not valid UTF-8", path.display()))
+}
+
+/// Issues the node a certificate, unless `--set` has decided how nodes connect. In plain text, other users of the machine could join.
+fn secure_peers(
+    config: &mut Table,
+    directory: &Directory,
+    entry: &NodeEntry,
+) -> anyhow::Result<()> {
+    let value = |section: &str, key: &str| config.get(section).and_then(|it| it.get(key));
+    if value("peer", "tls_certificate").is_some()
+        || value("peer", "insecure").and_then(Value::as_bool) == Some(true)
+    {
+        return Ok(());
+    }
+
+    let cluster = value("cluster", "id").and_then(Value::as_str);
+    let cluster =
+        cluster.context("cannot issue certificates for the nodes: set cluster.id to a text")?;
+    let (certs, host) = (directory.path().join("certs"), entry.peer.ip().to_string());
+    let (files, _) = issue(&NewArguments::for_local_peer(certs, &entry.name, host, cluster))?;
+    merge(config, files.configuration().parse()?);
+    Ok(())
 }
 
 /// Enables all formats of packages, so that people can try them without a setting.
@@ -235,6 +261,10 @@ mod tests {
         [peer]
         advertise = "PEER-1"
         listen = "PEER-1"
+        require_cluster_in_certificate = true
+        tls_ca = "DIR/certs/ca.pem"
+        tls_certificate = "DIR/certs/node-1.pem"
+        tls_key = "DIR/certs/node-1-key.pem"
 
         [registry]
         read_access = "authenticated"
@@ -258,6 +288,8 @@ mod tests {
         listen = "OPS-2"
         advertise = "PEER-2"
         listen = "PEER-2"
+        tls_certificate = "DIR/certs/node-2.pem"
+        tls_key = "DIR/certs/node-2-key.pem"
         "#);
         assert!(!second.contains("admin_token"), "only the founder needs the token");
         for entry in &entries {

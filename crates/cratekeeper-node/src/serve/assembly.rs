@@ -90,6 +90,7 @@ pub(crate) fn node_options(
     Ok(NodeOptions {
         data_dir: settings.data_dir.clone(),
         peer_listen: settings.peer_listen,
+        expects_peers: settings.expects_peers,
         peer_address: settings.peer_address.clone(),
         name: settings.name.clone(),
         role: settings.role,

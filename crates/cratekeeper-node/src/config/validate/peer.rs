@@ -3,10 +3,11 @@
 use std::net::SocketAddr;
 
 use anyhow::{bail, ensure};
-use cratekeeper_cluster::PeerTls;
+use cratekeeper_cluster::{PLAIN_TEXT_WARNING, PeerTls};
 
 use super::values::{host_and_port, invalid};
-use crate::config::file::Peer;
+use crate::config::file::{ConfigFile, Peer};
+use crate::config::settings::{Settings, StartSettings};
 
 /// At this rate a chunk takes 16 s. A receiver gives up after 30 s without a chunk.
 const SNAPSHOT_RATE_MIN: u64 = 64 * 1024;
@@ -43,6 +44,21 @@ pub(super) fn tls(peer: &Peer, listen: SocketAddr) -> anyhow::Result<Option<Peer
             "peer.tls_certificate, peer.tls_key and peer.tls_ca belong together. Set all or none."
         ),
     }
+}
+
+/// Returns false for a node that bootstraps a cluster without certificates, `peer.insecure` or other peers than itself.
+pub(super) fn expects_peers(peer: &Peer, start: &StartSettings, own_address: &str) -> bool {
+    let has_peers = match start {
+        StartSettings::Found { peers, .. } => peers.iter().any(|it| it != own_address),
+        StartSettings::Join { .. } => true,
+    };
+    has_peers || peer.insecure || peer.tls_ca.is_some()
+}
+
+/// Warns about a peer port that is open without a secret, unless the operator has accepted that.
+pub(crate) fn plain_text_warning(config: &ConfigFile, settings: &Settings) -> Option<String> {
+    let is_open = settings.expects_peers && settings.peer_tls.is_none() && !config.peer.insecure;
+    is_open.then(|| PLAIN_TEXT_WARNING.to_owned())
 }
 
 pub(super) fn snapshot_rate(peer: &Peer) -> anyhow::Result<Option<u64>> {
