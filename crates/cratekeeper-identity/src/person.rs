@@ -17,7 +17,7 @@ pub struct Person {
     pub subject: String,
     /// The login claim up to the first `@`, in lower case. It may not be a valid login.
     pub login: Option<String>,
-    /// `None` if the provider has sent no groups, not even an empty list.
+    /// `None` if they are unknown, because the provider has too many to send, or its userinfo has failed.
     pub groups: Option<Vec<String>>,
     /// The person has more groups, or probably has.
     pub has_more_groups: bool,
@@ -70,9 +70,9 @@ impl SignInOptions {
     fn groups(&self, values: &Values) -> Result<Option<Vec<String>>, IdentityFault> {
         let name = self.groups_claim.as_str();
         let groups: Option<Vec<String>> = match values.get(name) {
+            // Providers omit the claim when a person leaves the last group.
             None | Some(Value::Null) => {
-                let has_none = self.omits_empty_groups && !self.has_groups_elsewhere(values);
-                return Ok(has_none.then(Vec::new));
+                return Ok((!self.has_groups_elsewhere(values)).then(Vec::new));
             }
             Some(Value::String(group)) => Some(vec![group.clone()]),
             Some(Value::Array(groups)) => {
@@ -160,22 +160,13 @@ mod tests {
         let some = json!({"groups": ["a"], "_claim_names": {"groups": "src1"}});
         assert_eq!(groups(some), sent(&["a"], true));
         assert_eq!(groups(json!({"hasgroups": true})), Ok((None, true)));
+        assert_eq!(groups(json!({"_claim_names": {"groups": "src1"}})), Ok((None, true)));
         for missing in [json!({}), json!({"groups": null})] {
-            assert_eq!(groups(missing), Ok((None, false)));
+            assert_eq!(groups(missing), all(&[]));
         }
         let refused = groups(json!({"groups": ["a", 1]})).unwrap_err();
         assert_snapshot!(refused, @"the claim `groups` is not a list of texts");
         assert!(groups(json!({"groups": {"a": 1}})).is_err());
-    }
-
-    #[test]
-    fn a_provider_can_omit_empty_groups() {
-        let mut options = sign_in_options("https://login.test");
-        options.omits_empty_groups = true;
-        let groups = |values: Value| person(&options, values).unwrap().groups;
-        assert_eq!(groups(json!({"sub": "1"})), Some(Vec::new()));
-        let long = json!({"sub": "1", "_claim_names": {"groups": "src1"}});
-        assert_eq!(groups(long), None);
     }
 
     #[test]

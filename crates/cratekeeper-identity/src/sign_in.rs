@@ -133,8 +133,9 @@ impl Provider {
             let mut values = values.map_err(|fault| fault.during("verify the OIDC token"))?;
             let access_token = tokens.access_token().secret();
             let completed = self.complete(&mut values, metadata, access_token).await;
-            completed.map_err(signing_in)?;
-            self.options.person(&values).map_err(signing_in)
+            let knows_groups = completed.map_err(signing_in)?;
+            let person = self.options.person(&values).map_err(signing_in)?;
+            Ok(Person { groups: person.groups.filter(|_| knows_groups), ..person })
         })
     }
 
@@ -269,30 +270,28 @@ impl Provider {
         Ok(claims.values)
     }
 
-    /// Adds claims that only the provider's userinfo contains.
+    /// Adds claims that only the provider's userinfo contains. Returns false if that has failed, and only the groups are missing.
     async fn complete(
         &self,
         values: &mut Values,
         metadata: &Metadata,
         access_token: &str,
-    ) -> Result<(), IdentityFault> {
+    ) -> Result<bool, IdentityFault> {
         let names = self.options.claim_names();
         let missing: Vec<&String> = names.filter(|name| !values.contains_key(*name)).collect();
         if missing.is_empty() {
-            return Ok(());
+            return Ok(true);
         }
         let Ok(endpoint) = metadata.endpoint("userinfo_endpoint") else {
-            return Ok(());
+            return Ok(true);
         };
         let requests = &self.issuer.requests;
         let userinfo = requests.json(endpoint.as_str(), Some(access_token)).await;
         let userinfo: Values = match userinfo {
             // Google and Entra ID serve it from another host, which a firewall can block. It often contains no groups either.
-            Err(fault)
-                if missing == [&self.options.groups_claim] && !self.options.omits_empty_groups =>
-            {
+            Err(fault) if missing == [&self.options.groups_claim] => {
                 tracing::warn!(error = %fault, "cannot request the groups of a person");
-                return Ok(());
+                return Ok(false);
             }
             userinfo => userinfo?,
         };
@@ -307,7 +306,7 @@ impl Provider {
         for (name, value) in userinfo {
             values.entry(name).or_insert(value);
         }
-        Ok(())
+        Ok(true)
     }
 
     async fn signed_out_at(&self, token: &str, now_s: u64) -> Result<String, IdentityFault> {

@@ -17,8 +17,6 @@ pub struct SignInOptions {
     pub subject_claim: String,
     pub login_claim: String,
     pub groups_claim: String,
-    /// A missing groups claim means that the person has no groups.
-    pub omits_empty_groups: bool,
     /// Names and values. A claim that is a list must contain the value. `a|b*` accepts `a` and everything that begins with `b`.
     pub required_claims: Vec<(String, String)>,
 }

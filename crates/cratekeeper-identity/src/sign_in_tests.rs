@@ -179,7 +179,7 @@ async fn userinfo_adds_missing_claims_of_the_same_person() {
     let refused = visit.finish(json!({"groups": null})).await.unwrap_err();
     assert_snapshot!(refused, @r#"cannot sign in: the OIDC token is for "1", but the provider's userinfo is for "2""#);
 
-    // Without groups, people can still sign in. All other claims are necessary.
+    // Only the groups can stay unknown. All other claims are necessary.
     visit.server.answer("/userinfo", 403, &json!({}));
     let person = visit.finish(json!({"groups": null})).await.unwrap();
     assert_eq!(person.groups, None);
@@ -189,7 +189,7 @@ async fn userinfo_adds_missing_claims_of_the_same_person() {
     visit.server.configure(json!({"userinfo_endpoint": null}));
     visit.provider.check().await.unwrap();
     let person = visit.finish(json!({"groups": null})).await.unwrap();
-    assert_eq!(person.groups, None);
+    assert_eq!(person.groups, Some(Vec::new()));
 }
 
 #[tokio::test]

@@ -144,7 +144,6 @@ pub(crate) fn sign_in_options(issuer: &str) -> SignInOptions {
         subject_claim: "sub".to_owned(),
         login_claim: "preferred_username".to_owned(),
         groups_claim: "groups".to_owned(),
-        omits_empty_groups: false,
         required_claims: Vec::new(),
     }
 }

@@ -1,6 +1,6 @@
 //! The groups of a person decide about role and teams.
 
-use cratekeeper_tests::{Answer, Client, IdentityProvider, Package, Visitor, signing_in};
+use cratekeeper_tests::{Answer, Client, IdentityProvider, Package, Reply, Visitor, signing_in};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -37,16 +37,14 @@ async fn groups_update_roles_and_teams() {
     let (_, token) = admin.create_token("alice", &scopes).await;
     let alice = admin.with_token(&token);
     publish(&alice, "1.1.0").await.expect_ok("by a member");
-    // Some providers omit long lists, or return only the first hundred groups. Those count, and the person keeps the others.
+    // Some providers return only the first hundred groups. Those count, and the person keeps the others.
     let mut many: Vec<String> = (0..100).map(|number| format!("group-{number}")).collect();
     many[50] = "platform-admins".to_owned();
-    for (version, groups) in [("1.2.0", None), ("1.3.0", Some(json!(many)))] {
-        choose(&provider, groups);
-        assert_signed_in(&phone.sign_in().await);
-        let page = phone.get("/me").await.text();
-        assert!(page.contains(LACKS_GROUPS), "{page}");
-        publish(&alice, version).await.expect_ok("by a member still");
-    }
+    choose(&provider, Some(json!(many)));
+    assert_signed_in(&phone.sign_in().await);
+    let page = phone.get("/me").await.text();
+    assert!(page.contains(LACKS_GROUPS), "{page}");
+    publish(&alice, "1.3.0").await.expect_ok("by a member still");
     assert_eq!(role(&admin).await, "admin");
 
     choose(&provider, Some(json!(["platform-admins"])));
@@ -66,6 +64,32 @@ async fn groups_update_roles_and_teams() {
         let reason = "the account `alice` has the role reader, which does not allow `publish-";
         assert!(refused.detail().contains(reason), "{}", refused.text());
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn leaving_the_last_group_ends_its_rights_but_an_outage_does_not() {
+    let provider = IdentityProvider::start().await;
+    let setup = signing_in(1, &provider).set("sign_in.admin_groups", vec!["platform-admins"]);
+    let cluster = setup.start().await;
+    let (admin, browser) = (cluster.admin(), Visitor::new(&cluster.public_url));
+    choose(&provider, Some(json!(["platform-admins"])));
+    assert_signed_in(&browser.sign_in().await);
+
+    choose(&provider, None);
+    provider.reply("/userinfo", Reply::status(503));
+    let before = admin.sequence().await;
+    let refused = browser.sign_in().await;
+    assert!(refused.text().contains("cannot confirm your groups"), "{}", refused.text());
+    assert_eq!(admin.sequence().await, before, "the sign-in has renewed rights");
+    assert_eq!(role(&admin).await, "admin");
+
+    provider.recover();
+    assert_signed_in(&browser.sign_in().await);
+    assert_eq!(role(&admin).await, "publisher", "a former member has kept the role");
+
+    // A firewall can block that endpoint permanently, which must not lock out people without groups.
+    provider.reply("/userinfo", Reply::status(503));
+    assert_signed_in(&browser.sign_in().await);
 }
 
 /// Chooses the groups with which alice signs in next.

@@ -706,8 +706,7 @@ pub(super) struct SignIn {
     pub(super) subject_claim: String,
     /// Claim with the groups of a person. `roles` for the app roles of Entra ID, `groups_direct` for GitLab.
     pub(super) groups_claim: String,
-    /// Whether the provider leaves out `groups_claim` for people without groups, as Keycloak and Dex do. A missing claim then takes away
-    /// the role and the teams that came from groups. Otherwise, it changes nothing.
+    /// Has no effect. A missing `groups_claim` always means that the person has no groups.
     pub(super) omits_empty_groups: bool,
     /// Claims that a person must have to sign in, as `name=value`. A value can have alternatives, and `*` at their ends, as in
     /// `groups_direct=acme|acme/*`. Google needs `hd=example.com`: without it, every Google account can sign in.
@@ -721,8 +720,8 @@ pub(super) struct SignIn {
     pub(super) publisher_groups: Vec<String>,
     /// How long a person stays signed in, in hours.
     pub(super) session_hours: u64,
-    /// The tokens of a person are suspended this many days after the last sign-in, until the next one. 0 turns this off, for example
-    /// during a long outage of the provider.
+    /// The tokens of a person are suspended this many days after the last sign-in, until the next one. 0 turns this off, which also
+    /// reactivates the tokens of former employees.
     pub(super) confirm_days: u64,
     /// PEM file with CA certificates to trust in addition to those of the system and `node.ca_file`.
     pub(super) ca_file: Option<String>,

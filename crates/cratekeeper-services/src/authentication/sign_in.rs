@@ -26,32 +26,33 @@ pub struct RoleGroups {
 /// What a person gets from groups.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Rights {
-    /// `None` if the provider has sent none. The person then keeps role and teams.
+    /// `None` if they are unknown. The person then keeps role and teams.
     pub groups: Option<Vec<String>>,
     pub role: Role,
-    /// The person may have more groups than the provider has sent, or has kept rights without them.
+    /// The person may have more groups than the provider has sent.
     pub lack_groups: bool,
 }
 
 impl Rights {
     /// Groups that the provider has sent always count. Others are only lost if it has sent all of them. The person had `groups_before` and
     /// `role_before` at the last sign-in.
+    ///
+    /// Returns `None` if the provider has failed to confirm rights that came from groups. Its outage must neither renew nor remove them.
     pub fn of(
         person: &Person,
         groups_before: BTreeSet<String>,
         role_before: Option<Role>,
         roles: &RoleGroups,
-    ) -> Rights {
+    ) -> Option<Rights> {
         let mut groups = person.groups.as_deref().map(with_names);
         let mut role = roles.role(groups.as_deref().unwrap_or_default());
-        // People without groups must not get a warning each time if the provider then sends no list.
-        let keeps_rights = !groups_before.is_empty() || role_before > Some(role);
-        let lack_groups = person.has_more_groups || (groups.is_none() && keeps_rights);
         if person.has_more_groups {
             role = role_before.map_or(role, |before| before.max(role));
             groups = groups.map(|groups| groups.into_iter().chain(groups_before).collect());
+        } else if groups.is_none() && (!groups_before.is_empty() || role_before > Some(role)) {
+            return None;
         }
-        Rights { groups, role, lack_groups }
+        Some(Rights { groups, role, lack_groups: person.has_more_groups })
     }
 }
 
@@ -115,11 +116,12 @@ mod tests {
             };
             let role_before = before.map(|group| roles.role(&[group.to_owned()]));
             let before = before.map(str::to_owned).into_iter().collect();
-            let rights = Rights::of(&person, before, role_before, &roles);
+            let rights = Rights::of(&person, before, role_before, &roles)?;
             let groups = rights.groups.map(|groups| groups.join(" "));
-            (groups, rights.role, rights.lack_groups)
+            Some((groups, rights.role, rights.lack_groups))
         };
-        let sent = |groups: &str, role, lack_groups| (Some(groups.to_owned()), role, lack_groups);
+        let sent =
+            |groups: &str, role, lack_groups| Some((Some(groups.to_owned()), role, lack_groups));
         let before = Some("dev");
         assert_eq!(rights(before, Some("sales"), false), sent("sales", Role::Reader, false));
         assert_eq!(rights(before, Some("sales"), true), sent("sales dev", Role::Publisher, true));
@@ -129,7 +131,8 @@ mod tests {
             rights(None, Some("/platform"), false),
             sent("/platform platform", Role::Admin, false)
         );
-        assert_eq!(rights(before, None, false), (None, Role::Reader, true));
-        assert_eq!(rights(None, None, false), (None, Role::Reader, false));
+        assert_eq!(rights(before, None, true), Some((None, Role::Publisher, true)));
+        assert_eq!(rights(before, None, false), None);
+        assert_eq!(rights(None, None, false), Some((None, Role::Reader, false)));
     }
 }

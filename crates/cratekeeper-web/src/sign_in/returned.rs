@@ -27,6 +27,7 @@ use crate::visit::{AnyVisit, Visit};
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a node tries again because it did not know the newest state of the account.
 const RETRIES_MAX: usize = 2;
+const GROUPS_UNKNOWN: &str = "cannot confirm your groups: the userinfo endpoint of the sign-in provider has failed. Your tokens still work. Try again later, or ask an administrator";
 
 /// A session that has begun.
 struct Begun {
@@ -157,8 +158,8 @@ async fn begin_session(
     let secret = TokenText::from_random(random_bytes());
     let deadline = Instant::now() + TIMEOUT;
     let mut retries = 0;
-    if person.has_more_groups {
-        // The person keeps earlier groups, so this node must know whether they have been taken away.
+    if person.has_more_groups || person.groups.is_none() {
+        // The result depends on earlier groups, so this node must know their last change.
         app.cluster.barrier(deadline).await?;
     }
     loop {
@@ -170,6 +171,7 @@ async fn begin_session(
         let before = account.map(|account| (account.groups.clone(), account.group_role));
         let (groups_before, role_before) = before.unwrap_or_default();
         let rights = Rights::of(person, groups_before, role_before, &sign_in.groups);
+        let rights = rights.ok_or_else(|| ApiError::unavailable(GROUPS_UNKNOWN))?;
         let lacks_groups = rights.lack_groups;
         let begun = match login {
             Ok(login) => {
@@ -229,7 +231,7 @@ fn command(
     linked: Option<Login>,
 ) -> SignIn {
     if rights.groups.is_none() {
-        tracing::info!(%login, "the provider has sent no groups of this person, so a sign-in changes neither role nor teams");
+        tracing::info!(%login, "the groups of this person are unknown, so a sign-in changes neither role nor teams");
     }
     let hash = secret.hash();
     SignIn {

@@ -48,7 +48,6 @@ pub(super) fn settings(
         subject_claim: keys.subject_claim.clone(),
         login_claim: keys.login_claim.clone(),
         groups_claim: keys.groups_claim.clone(),
-        omits_empty_groups: keys.omits_empty_groups,
         required_claims: required_claims(keys)?,
     };
     let provider = Provider::new(&options).map_err(|error| {
