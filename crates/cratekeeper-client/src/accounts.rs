@@ -1,7 +1,7 @@
 //! `cratekeeper account …`.
 
 use clap::Subcommand;
-use cratekeeper_api::{Account, AccountList, NewAccount, NewIdentity, NewRole};
+use cratekeeper_api::{Account, AccountList, NewAccount, NewIdentity, NewRole, TrustList};
 
 use super::Output;
 use super::print::{self, commas, line, note, or_dash, table};
@@ -81,6 +81,7 @@ pub(super) async fn run(command: AccountCommand, api: &Api, output: Output) -> a
                     ));
                 }
             })?;
+            note_pipelines(&login, api).await;
         }
         AccountCommand::Enable { login } => {
             let answer = api.put(&["accounts", &login, "enable"]).await?;
@@ -101,6 +102,25 @@ pub(super) async fn run(command: AccountCommand, api: &Api, output: Output) -> a
         }
     }
     Ok(())
+}
+
+/// Names the pipelines that outlive the account. It is disabled already, so a failure here must not fail the command.
+async fn note_pipelines(login: &str, api: &Api) {
+    let Ok(TrustList { trusts, .. }) = api.get(&["trusts"]).json().await else {
+        return note(format!("cannot list the pipelines of {login}. Run `cratekeeper trust list`"));
+    };
+    let is_own = |other: &str| other.eq_ignore_ascii_case(login);
+    let remaining = trusts
+        .iter()
+        .filter(|it| it.created_by.as_deref().is_some_and(is_own) && !is_own(&it.login));
+    let lines: Vec<String> =
+        remaining.map(|it| format!("  {} acts as {}", it.id, it.login)).collect();
+    if !lines.is_empty() {
+        note(format!(
+            "{login} has trusted these pipelines, which keep working. Remove personal ones with `cratekeeper trust remove ID`:\n{}",
+            lines.join("\n")
+        ));
+    }
 }
 
 fn list(list: AccountList) {

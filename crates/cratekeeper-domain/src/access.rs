@@ -11,7 +11,7 @@ mod sign_in_rules;
 mod token;
 pub(crate) mod trusted_pipeline;
 
-pub use claim::Claims;
+pub use claim::{Claims, has_claim};
 pub use grant::{Grant, GrantSource};
 pub use job::Job;
 pub use namespace::{NameOwner, Namespace};

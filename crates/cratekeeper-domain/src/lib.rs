@@ -34,7 +34,7 @@ pub mod words;
 
 pub use access::{
     Claims, EXCHANGED_PREFIX, Grant, GrantSource, Job, NameOwner, Namespace, Role, Scope,
-    SignInRules, TokenHash, TokenText, TrustedPipeline, pipeline,
+    SignInRules, TokenHash, TokenText, TrustedPipeline, has_claim, pipeline,
 };
 pub use audit::{
     AffectedPackage, Dismissal, FindingsReport, ReportSubject, SbomObject, SbomOrigin,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use cratekeeper_base::CaCertificates;
-use cratekeeper_domain::is_loopback;
+use cratekeeper_domain::{has_claim, is_loopback};
 use futures::future::BoxFuture;
 use sha2::{Digest, Sha256};
 use url::Url;
@@ -28,6 +28,8 @@ pub struct IssuerOptions {
     pub token_file: Option<PathBuf>,
     /// File with the keys (JWKS) of an issuer that nodes cannot reach. It can change at any time.
     pub keys_file: Option<PathBuf>,
+    /// Names and values of the claims that every job must have.
+    pub job_claims: Vec<(String, String)>,
 }
 
 /// An issuer of identity tokens. Its keys are read on first use. Cheap to clone.
@@ -35,6 +37,7 @@ pub struct IssuerOptions {
 pub struct Issuer {
     url: Arc<str>,
     keys: Arc<LatestKeys>,
+    job_claims: Arc<[(String, String)]>,
     pub(crate) requests: Requests,
 }
 
@@ -54,6 +57,7 @@ impl Issuer {
         Ok(Issuer {
             url: options.url.as_str().into(),
             keys: Arc::new(LatestKeys::new(&options.url, source)),
+            job_claims: options.job_claims.as_slice().into(),
             requests,
         })
     }
@@ -124,8 +128,22 @@ impl Issuer {
             expires_after_exchange_s: claims.expires_after_exchange(),
             is_exchanged: kind == TokenKind::Exchanged,
         });
+        self.must_admit(&verified)?;
         published.verified.keep(fingerprint, &verified);
         Ok(verified)
+    }
+
+    /// The error does not contain the expected value, because anyone can have a token of a public issuer.
+    fn must_admit(&self, job: &VerifiedToken) -> Result<(), IdentityFault> {
+        let mut required = self.job_claims.iter();
+        let Some((name, _)) = required.find(|(name, value)| !has_claim(&job.claims, name, value))
+        else {
+            return Ok(());
+        };
+        let found = job.claims.get(name).map_or("missing".to_owned(), |it| shown(it));
+        invalid(format!(
+            "its claim `{name}` is {found}, which the issuer's `required_claims` do not allow. Run the job in a repository of the company, or ask an administrator"
+        ))
     }
 
     /// Returns the claims of a token that is in force, and the keys that have verified it. The caller must check the audience.

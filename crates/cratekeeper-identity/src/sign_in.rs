@@ -26,11 +26,6 @@ use crate::requests::read_secret;
 use crate::sign_in_options::SignInOptions;
 use crate::token::{TokenKind, Values, must_be_short, text_claim};
 
-/// Providers that let everyone create an account, and examples of `required_claims` that accept only people of one company.
-const PUBLIC_PROVIDERS: [(&str, &str); 2] = [
-    ("https://accounts.google.com", "hd=example.com"),
-    ("https://gitlab.com", "groups_direct=acme|acme/*"),
-];
 /// Providers list the claims that they support, but often only those of the standard.
 const STANDARD_LOGIN_CLAIMS: [&str; 3] = ["email", "nickname", "preferred_username"];
 
@@ -205,14 +200,6 @@ impl Provider {
         if STANDARD_LOGIN_CLAIMS.contains(&login_claim) && is_supported == Some(false) {
             return invalid(format!(
                 "issuer {issuer} does not support the claim `{login_claim}`. Choose another `login_claim`"
-            ));
-        }
-        let mut public = PUBLIC_PROVIDERS.iter().filter(|(url, _)| *url == issuer);
-        if let Some((_, example)) = public.next()
-            && self.options.required_claims.is_empty()
-        {
-            return invalid(format!(
-                "everyone can create an account at {issuer}, and sign in here. Set `required_claims`, for example to [\"{example}\"]"
             ));
         }
         Ok(())

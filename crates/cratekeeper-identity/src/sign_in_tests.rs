@@ -254,8 +254,6 @@ fn a_check_finds_providers_that_do_not_fit() {
     let with_own = |options: &mut SignInOptions| options.login_claim = "employee".to_owned();
     assert_eq!(check("https://login.test", with_own), Ok(()));
     assert_snapshot!(check("https://login.test", |_| {}).unwrap_err(), @"issuer https://login.test does not support the claim `preferred_username`. Choose another `login_claim`");
-    assert_snapshot!(check("https://accounts.google.com", with_email).unwrap_err(), @r#"everyone can create an account at https://accounts.google.com, and sign in here. Set `required_claims`, for example to ["hd=example.com"]"#);
-    assert_snapshot!(check("https://gitlab.com", with_email).unwrap_err(), @r#"everyone can create an account at https://gitlab.com, and sign in here. Set `required_claims`, for example to ["groups_direct=acme|acme/*"]"#);
 }
 
 #[test]

@@ -131,6 +131,7 @@ pub(crate) fn issuer_options(url: &str) -> IssuerOptions {
         ca_certificates: CaCertificates::default(),
         token_file: None,
         keys_file: None,
+        job_claims: Vec::new(),
     }
 }
 

@@ -20,7 +20,7 @@ use cratekeeper_services::tasks::keep_running;
 
 use crate::config::{
     environment, ignored_settings, low_level_warning, one_line, path_warning, plain_text_warning,
-    relative_store, without_passwords,
+    public_issuer_warnings, relative_store, without_passwords,
 };
 use crate::observe::{self, LevelSwitch};
 use crate::{dev, serve};
@@ -104,7 +104,8 @@ async fn serve(arguments: ServeArguments) -> anyhow::Result<()> {
     let observed = observe::install(&config, &settings)?;
     tracing::info!(version = VERSION.as_str(), configuration = one_line(&config)?, "starting");
     settings.apply_memory_budget();
-    let ignored = ignored_settings(environment());
+    let mut warnings = ignored_settings(environment());
+    warnings.extend(public_issuer_warnings(&config));
     let about_path = path_warning(&settings.http.public_url);
     let others = [
         relative_store(&config),
@@ -113,7 +114,7 @@ async fn serve(arguments: ServeArguments) -> anyhow::Result<()> {
         low_level_warning(&config),
         plain_text_warning(&config, &settings),
     ];
-    for warning in ignored.into_iter().chain(others.into_iter().flatten()) {
+    for warning in warnings.into_iter().chain(others.into_iter().flatten()) {
         tracing::warn!("{warning}");
     }
     let mut stop = serve::Stop::on_signals(serve::Handover::Lead)?;

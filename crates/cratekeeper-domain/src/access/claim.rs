@@ -9,6 +9,12 @@ use std::collections::BTreeMap;
 /// `kubernetes.io/namespace`.
 pub type Claims = BTreeMap<String, String>;
 
+/// Returns whether a job has this claim with one of the alternatives in `expected`, such as `acme/*|tools/release`.
+pub fn has_claim(claims: &Claims, name: &str, expected: &str) -> bool {
+    let (claim, mut alternatives) = (Claim::new(name, claims), expected.split('|'));
+    claims.get(name).is_some_and(|found| alternatives.any(|it| claim.matches(it.trim(), found)))
+}
+
 /// How to compare the values of one claim.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Claim<'a> {

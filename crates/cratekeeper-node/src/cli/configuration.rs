@@ -19,7 +19,7 @@ use crate::config::{
     ConfigFile, InvalidConfiguration, LastSources, MirrorArguments, MirrorContext, Settings,
     Sources, StartSettings, TarballSettings, commented, environment, for_one_machine,
     ignored_settings, json, load, low_level_warning, path_warning, plain_text_warning,
-    relative_store, toml_text, validate, with_ca_from_environment,
+    public_issuer_warnings, relative_store, toml_text, validate, with_ca_from_environment,
 };
 use crate::serve::open_store;
 
@@ -187,6 +187,7 @@ fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
             warnings.push(format!("the URL of webhook.{name} is not HTTPS. Others on the network can read it, and all events"));
         }
     }
+    warnings.extend(public_issuer_warnings(config));
     warnings.extend(old_tokens_warning(settings));
     if let Some(backup) = &settings.backup
         && backup.to.is_below(&settings.data_dir)

@@ -763,6 +763,10 @@ pub(super) struct Issuer {
     pub(super) token_file: Option<String>,
     /// File that contains the keys of the issuer (JWKS), if this node cannot reach it.
     pub(super) keys_file: Option<String>,
+    /// Claims that every job must have, as `name=value`, whichever pipelines are trusted. A value can have alternatives, and `*` at their ends,
+    /// as in `project_path=acme/*|tools/*`. Without this key, every publisher can let a personal repository read packages.
+    #[serde(deserialize_with = "list")]
+    pub(super) required_claims: Vec<String>,
 }
 
 /// A receiver of events, such as a chat or a CI system. Use one section for each, up to 20, and replace NAME with a short name of `a-z`, `0-9` and

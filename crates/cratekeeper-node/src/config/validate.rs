@@ -2,6 +2,7 @@
 
 mod backup;
 mod cache;
+mod claims;
 mod cluster;
 mod docs;
 mod http;
@@ -23,6 +24,7 @@ mod webhook;
 
 use anyhow::{Error, anyhow};
 pub(crate) use backup::{Stores, stores};
+pub(crate) use claims::public_issuer_warnings;
 pub(crate) use cluster::{cluster_id, restored_start};
 pub(crate) use images::path_warning;
 pub(crate) use peer::plain_text_warning;

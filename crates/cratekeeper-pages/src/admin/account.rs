@@ -109,6 +109,12 @@ impl AccountRightsPage<'_> {
         let teams: Vec<Markup> = self.access.teams_of(account).map(team).collect();
         let ids = self.without_owner.iter().filter_map(|id| PackageId::parse(id).ok());
         let without_owner = ids.map(|id| html! { a href=(package_settings(&id)) { (id) } });
+        let trusts = self.access.trusts.values();
+        let trusted =
+            trusts.filter(|it| it.by.as_ref() == Some(&account.login)).map(|it| &it.trust);
+        let pipelines: Vec<Markup> = trusted
+            .map(|it| html! { a href={ "/admin/trusts?filter=" (it.login) } { (it.login) } })
+            .collect();
         html! {
             dl.facts {
                 div { dt { "Role" } dd { (role_in_words(account)) } }
@@ -127,6 +133,9 @@ impl AccountRightsPage<'_> {
                         dt { "Without another owner" }
                         dd { (first_links(without_owner.collect())) }
                     }
+                }
+                @if !pipelines.is_empty() {
+                    div { dt { "Has trusted pipelines" } dd { (first_links(pipelines)) } }
                 }
                 @if let Some(end) = self.tokens_sleep_at_ms {
                     div {

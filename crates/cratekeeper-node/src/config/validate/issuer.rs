@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{bail, ensure};
 use cratekeeper_identity::{Issuer, IssuerOptions};
 
+use super::claims::required_claims;
 use super::node::ca_certificates_with;
 use super::values::{incorrect, invalid, missing};
 use crate::config::file::{self, ConfigFile};
@@ -47,6 +48,10 @@ fn issuer(name: &str, keys: &file::Issuer, node: &file::Node) -> anyhow::Result<
         ca_certificates: ca_certificates_with(node, keys.ca_file.as_deref(), &ca_key)?,
         token_file: keys.token_file.as_ref().map(Into::into),
         keys_file: keys.keys_file.as_ref().map(Into::into),
+        job_claims: required_claims(
+            &keys.required_claims,
+            &format!("issuer.{name}.required_claims"),
+        )?,
     };
     Issuer::new(&options)
         .map_err(|error| incorrect(&format!("issuer.{name}.{}", error.option), error))

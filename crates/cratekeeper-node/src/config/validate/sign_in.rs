@@ -8,9 +8,10 @@ use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_identity::{IssuerOptions, Provider, SignInOptions};
 use cratekeeper_services::authentication::sign_in::{RoleGroups, SignInSettings};
 
+use super::claims::required_claims;
 use super::node::ca_certificates_with;
 use super::values::{incorrect, invalid, missing, within};
-use crate::config::file::{ConfigFile, SignIn};
+use crate::config::file::ConfigFile;
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
 
@@ -40,6 +41,7 @@ pub(super) fn settings(
             ca_certificates,
             token_file: None,
             keys_file: None,
+            job_claims: Vec::new(),
         },
         client_id,
         client_secret_file: keys.client_secret_file.as_ref().map(Into::into),
@@ -48,7 +50,7 @@ pub(super) fn settings(
         subject_claim: keys.subject_claim.clone(),
         login_claim: keys.login_claim.clone(),
         groups_claim: keys.groups_claim.clone(),
-        required_claims: required_claims(keys)?,
+        required_claims: required_claims(&keys.required_claims, "sign_in.required_claims")?,
     };
     let provider = Provider::new(&options).map_err(|error| {
         let key = match error.option {
@@ -65,17 +67,6 @@ pub(super) fn settings(
         },
         session: HOUR * u32::try_from(hours)?,
     }))
-}
-
-fn required_claims(keys: &SignIn) -> anyhow::Result<Vec<(String, String)>> {
-    let claims = keys.required_claims.iter().map(|claim| {
-        let (name, value) = claim.split_once('=').ok_or_else(|| {
-            let expected = "a name and a value, such as \"hd=example.com\"";
-            invalid("claim", claim, expected, "sign_in.required_claims")
-        })?;
-        Ok((name.trim().to_owned(), value.trim().to_owned()))
-    });
-    claims.collect()
 }
 
 /// Returns the rules for the tokens of people. Without a provider, no one could reactivate them, so they are never suspended.
