@@ -37,3 +37,44 @@ async fn only_repositories_of_the_company_outlive_their_creator() {
     download("acme/shop").await.expect_ok("the pipeline of a team");
     assert_refused(&download("bob/notes").await, 401, "`required_claims` do not allow");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_former_owner_cannot_widen_the_pipeline_of_a_team() {
+    let gitlab = IdentityProvider::start().await;
+    let setup = accepting(1, "gitlab", &gitlab).set("registry.read_access", "authenticated");
+    let cluster = setup.start().await;
+    let admin = cluster.admin();
+    let (alice, carol) = (admin.publisher("alice").await, admin.publisher("carol").await);
+    alice.publish(&Package::new("secret-keys", "1.0.0")).await.expect_ok("a crate");
+    let protected = |scopes: &[&str], krate: &str| {
+        let mut trust = pipeline("acme/keys", scopes, krate);
+        trust["claims"]["ref_protected"] = json!("true");
+        trust
+    };
+    let publishes = ["read", "publish-update"];
+    let id = alice.trust(protected(&publishes, "secret-keys")).await;
+
+    // Repeating the command changes nothing, whoever does it.
+    let repeated = carol.post("/api/v1/trusts", &protected(&publishes, "secret-keys")).await;
+    assert_eq!(repeated.expect_ok("a repeat").json()["owned_crates"], json!(["secret-keys"]));
+
+    cluster.cli("owner add secret-keys carol").ok().await;
+    cluster.cli("owner remove secret-keys alice").ok().await;
+    let assert_denied = async |trust: Value| {
+        let refused = alice.post("/api/v1/trusts", &trust).await;
+        assert_refused(&refused, 403, "would gain rights that you lack");
+        assert!(!refused.text().contains("secret-keys"), "{}", refused.text());
+    };
+    for krate in ["secret-keys", "secret-*"] {
+        assert_denied(pipeline("acme/keys", &publishes, krate)).await;
+        assert_denied(protected(&["read", "publish-update", "change-owners"], krate)).await;
+    }
+
+    // Jobs that only read would see the crate, because their account owns it.
+    cluster.cli("limit secret-* --to carol").ok().await;
+    assert_denied(pipeline("acme/keys", &["read"], "other")).await;
+    assert_eq!(alice.trust(protected(&publishes, "other")).await, id);
+
+    alice.delete(&format!("/api/v1/trusts/{id}")).await.expect_ok("a removal");
+    assert_denied(protected(&publishes, "secret-keys")).await;
+}

@@ -1,6 +1,7 @@
 //! Trusts pipelines. One that is already trusted keeps its ID and its account, and gets further packages and scopes.
 
 mod extended;
+mod gained;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,12 +14,13 @@ use cratekeeper_domain::{
 };
 use cratekeeper_services::app::App;
 use extended::{extended, lacking, packages_of_both};
+use gained::must_hold_gained_rights;
 use tokio::time::Instant;
 
 use crate::error::ApiError;
 use crate::limits::TRUST_CRATES_MAX;
 use crate::request::caller::{Caller, visibility_for};
-use crate::request::lookup::owners;
+use crate::request::lookup::{as_published, owners};
 use crate::request::read_blocking::{not_prepared, read_blocking};
 
 /// Trusts a pipeline, and makes its account an owner of the packages that its jobs may change, as far as the caller owns them.
@@ -42,6 +44,8 @@ pub async fn trust_jobs(
             TrustedPipeline { login: login_for(app, caller, &access, &wanted)?, ..wanted.clone() }
         }
     };
+    must_hold_gained_rights(app, caller, &trust).await?;
+
     let (id, login) = (trust.id.to_string(), trust.login.clone());
     let others = trust.crates.iter().filter(|it| !wanted.crates.contains(it));
     let other_crates: BTreeSet<String> = others.map(ToString::to_string).collect();
@@ -210,6 +214,13 @@ async fn share_packages(
             app.cluster.execute(request, deadline).await?;
         }
         shared.insert(package.to_string());
+    }
+
+    // Someone else may have made the account an owner.
+    for package in trust.crates.iter().filter_map(Pattern::package) {
+        if owners(app, &visibility, &package)?.is_some_and(|known| known.contains(&owner)) {
+            shared.insert(as_published(app, package)?.to_string());
+        }
     }
     Ok(shared)
 }
