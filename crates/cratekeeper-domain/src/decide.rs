@@ -227,7 +227,7 @@ fn decide_account(command: &AccountCommand, context: Context<'_>) -> Decision<(S
             accounts::set_role(login, *role, &context.caller()?, view)
         }
         AccountCommand::EndSessions { login } => {
-            context.caller()?.must_be(login)?;
+            sessions::may_end_sessions(login, &context.caller()?)?;
             sessions::end_all(login, view)
         }
         // Also changes the stream of the identity.

@@ -2,8 +2,8 @@
 
 use Body::{Json, NewCrate, NewVersion, None as No};
 use Needs::{
-    Admin, AnyToken, BeingAlice, FreeName, Having, Nothing, NothingOrToken, Owning, Publishing,
-    Reading, ReadingOrEditing, ReadingOrPolicy, TokenAndReading,
+    Admin, AllOfAlice, AnyToken, BeingAlice, FreeName, Having, Nothing, NothingOrToken, Owning,
+    Publishing, Reading, ReadingOrEditing, ReadingOrPolicy, TokenAndReading,
 };
 
 use super::callers::{Caller, Standing};
@@ -25,6 +25,8 @@ pub(super) enum Needs {
     AnyToken,
     /// The caller must be alice or an administrator.
     BeingAlice,
+    /// The same, but alice needs the scopes of her sessions, and no patterns.
+    AllOfAlice,
     Admin,
     /// An account that may publish, whatever the scopes of its token.
     Publishing,
@@ -76,6 +78,11 @@ impl Row {
             }),
             (BeingAlice, Standing::InForce) => {
                 forbidden_unless(caller.login == "alice" || caller.has("admin"))
+            }
+            (AllOfAlice, Standing::InForce) => {
+                let scopes = ["read", "publish-new", "publish-update", "yank", "change-owners"];
+                let has_all = scopes.iter().all(|it| caller.has(it)) && !caller.elsewhere;
+                forbidden_unless((caller.login == "alice" && has_all) || caller.has("admin"))
             }
             (Publishing, Standing::InForce) => forbidden_unless(caller.login != "rita"),
             (Admin, Standing::InForce) => forbidden_unless(caller.has("admin")),
@@ -236,7 +243,7 @@ pub(super) static ROWS: [Row; 160] = [
     row("DELETE", "/api/v1/tokens/{id}", "/api/v1/tokens/{revoked}", BeingAlice, No, &[200]),
     row("PUT", "/api/v1/accounts/{login}/role", "/api/v1/accounts/alice/role", Admin, Json(r#"{"role":"publisher"}"#), &[200]),
     row("PUT", "/api/v1/accounts/{login}/identity", "/api/v1/accounts/alice/identity", Admin, Json(r#"{"identity":"x"}"#), &[400]),
-    row("DELETE", "/api/v1/accounts/{login}/sessions", "/api/v1/accounts/alice/sessions", BeingAlice, No, &[200]),
+    row("DELETE", "/api/v1/accounts/{login}/sessions", "/api/v1/accounts/alice/sessions", AllOfAlice, No, &[200]),
     row("PATCH", "/api/v1/crates/{name}", "/api/v1/crates/alices", Owning("change-owners"), Json(r#"{"crate":{"trustpub_only":false}}"#), &[200]),
     row("GET", "/api/v1/teams", "/api/v1/teams", AnyToken, No, &[200]),
     row("PUT", "/api/v1/teams/{team}", "/api/v1/teams/none", Admin, Json(r#"{"groups":[""]}"#), &[400]),

@@ -1,4 +1,4 @@
-//! People who leave the company or a team keep no access through their pipelines.
+//! Pipelines give former employees and owners no access, and weak tokens cannot remove them.
 
 use cratekeeper_tests::{IdentityProvider, Package, Visitor, gitlab_job};
 use serde_json::{Value, json};
@@ -77,4 +77,34 @@ async fn a_former_owner_cannot_widen_the_pipeline_of_a_team() {
 
     alice.delete(&format!("/api/v1/trusts/{id}")).await.expect_ok("a removal");
     assert_denied(protected(&publishes, "secret-keys")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pull_secret_ends_no_stronger_credential_of_its_account() {
+    let gitlab = IdentityProvider::start().await;
+    let cluster = accepting(1, "gitlab", &gitlab).start().await;
+    let admin = cluster.admin();
+    let alice = admin.publisher("alice").await;
+    let trust = alice.trust(pipeline("acme/anvils", &["read", "publish-update"], "anvils")).await;
+    let create = async |scopes: &[&str], crates: &[&str]| {
+        let body = json!({"name": "one", "scopes": scopes, "crates": crates});
+        let (id, secret) = admin.create_token("alice", &body).await;
+        (format!("/api/v1/tokens/{id}"), admin.with_token(&secret))
+    };
+    let (own, pull) = create(&["read"], &["image:shop/*"]).await;
+    let (narrower, _) = create(&["read"], &["image:shop/api"]).await;
+
+    let stronger = [
+        create(&["read"], &[]).await.0,
+        create(&["read", "publish-update"], &["anvils"]).await.0,
+        format!("/api/v1/trusts/{trust}"),
+        "/api/v1/accounts/alice/sessions".to_owned(),
+    ];
+    for path in &stronger {
+        assert_refused(&pull.delete(path).await, 403, "lacks some of the same scopes or packages");
+        alice.delete(path).await.expect_ok(path);
+    }
+    for path in [narrower, own] {
+        pull.delete(&path).await.expect_ok(&path);
+    }
 }

@@ -2,7 +2,7 @@
 
 use super::{Context, Settings};
 use crate::access::{Grant, GrantSource, Role, Scope};
-use crate::name::{Login, SessionId};
+use crate::name::{Login, Pattern, SessionId};
 use crate::rejection::{Rejection, forbidden, unauthenticated};
 use crate::state::{Access, Account, Token};
 
@@ -92,6 +92,33 @@ impl<'a> Caller<'a> {
             );
         }
         Ok(())
+    }
+
+    /// Rejects a token that could not create a credential with these scopes and patterns. Otherwise, a pull secret could stop the releases of its
+    /// account. People who have signed in can end all their credentials, also those that an administrator has given them.
+    pub(super) fn may_end(
+        &self,
+        what: &str,
+        scopes: &[Scope],
+        crates: &[Pattern],
+    ) -> Result<(), Rejection> {
+        let held = self.authenticate()?;
+        if held.source == GrantSource::Session || self.may_administer().is_ok() {
+            return Ok(());
+        }
+
+        let usable: Vec<Scope> =
+            scopes.iter().copied().filter(|it| self.account.role.allows(*it)).collect();
+        let all_crates = [Pattern::all_crates()];
+        let covers = held.covers(if crates.is_empty() { &all_crates } else { crates })
+            || (held.has(Scope::Read) && Scope::only_read(&usable));
+        if covers && usable.iter().all(|scope| held.has(*scope)) {
+            return Ok(());
+        }
+        forbidden(format!(
+            "your {} cannot end {what}, because it lacks some of the same scopes or packages; use a token that has them, or ask an administrator",
+            held.source,
+        ))
     }
 
     /// Returns whether the caller is the author of an earlier change. A load balancer retries a request whose answer was lost. That must succeed even

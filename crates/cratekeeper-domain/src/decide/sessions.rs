@@ -2,7 +2,7 @@
 
 use super::accounts::existing;
 use super::{Caller, Decision};
-use crate::access::Job;
+use crate::access::{Job, Scope};
 use crate::command::BeginJob;
 use crate::event::{AccessEvent, AccountEvent, Event, SessionEvent};
 use crate::name::{Login, SessionId, StreamId};
@@ -45,14 +45,21 @@ pub(super) fn end(
     caller: &Caller<'_>,
     view: &View,
 ) -> Decision<(StreamId, Event)> {
+    let is_open = view.session(login, session).is_some_and(|it| !it.ended);
     if caller.is_in(login, session) {
         caller.authenticate().map(|_| ())?
+    } else if is_open {
+        may_end_sessions(login, caller)?
     } else {
         caller.must_be(login)?
     }
-    let is_open = view.session(login, session).is_some_and(|it| !it.ended);
     let ended = is_open.then(|| SessionEvent::SessionEnded.in_stream(login, session));
     Ok(ended.into_iter().collect())
+}
+
+pub(super) fn may_end_sessions(login: &Login, caller: &Caller<'_>) -> Result<(), Rejection> {
+    caller.must_be(login)?;
+    caller.may_end("sessions", &Scope::OF_PEOPLE, &[])
 }
 
 /// Ends all sessions of an account. The caller was checked.

@@ -1,11 +1,11 @@
-//! Issues and revokes tokens. An account may issue itself tokens that are no more powerful than the one it uses, and revoke its
-//! own. Administrators may issue and revoke any token.
+//! Issues and revokes tokens. An account may issue itself tokens that are no more powerful than the one it uses, and revoke such
+//! tokens. Administrators may issue and revoke any token.
 
 mod invitations;
 
 use super::accounts::existing;
 use super::{Caller, Decision};
-use crate::access::{Role, Scope};
+use crate::access::{GrantSource, Role, Scope};
 use crate::command::IssueToken;
 use crate::event::AccountEvent;
 use crate::limits::{CRATE_PATTERNS_MAX, TOKEN_NAME_CHARS_MAX, TOKENS_MAX, is_line};
@@ -92,7 +92,14 @@ pub(super) fn revoke(
             "`{login}` has no token `{token}`; list the account's tokens to see their IDs"
         )),
         Some(token) if token.revoked => Ok(Vec::new()),
-        Some(token) => Ok(vec![AccountEvent::TokenRevoked { token: token.id.clone() }]),
+        Some(token) => {
+            // An invitation stands for all rights of the person.
+            let scopes = if token.is_invitation() { &Scope::OF_PEOPLE[..] } else { &token.scopes };
+            if caller.authenticate()?.source != GrantSource::Token(&token.id) {
+                caller.may_end(&format!("the token `{}`", token.id), scopes, &token.crates)?;
+            }
+            Ok(vec![AccountEvent::TokenRevoked { token: token.id.clone() }])
+        }
     }
 }
 

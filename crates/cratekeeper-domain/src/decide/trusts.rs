@@ -223,6 +223,9 @@ pub(super) fn distrust(id: &TrustId, caller: &Caller<'_>) -> Decision<AccessEven
     if held.is_job() || known.by.as_ref() != Some(&caller.account.login) {
         caller.may_administer()?;
     }
+
+    let needed = [&known.trust.scopes[..], &[Scope::ChangeOwners]].concat();
+    caller.may_end(&format!("the trusted pipeline `{id}`"), &needed, &known.trust.crates)?;
     Ok(vec![AccessEvent::JobsDistrusted { trust: id.clone() }])
 }
 

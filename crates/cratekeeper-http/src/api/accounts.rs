@@ -237,8 +237,8 @@ pub(crate) async fn link_identity(
 
 /// End all sessions of an account.
 ///
-/// Signs the person out everywhere, and stops jobs that act as the account. Tokens keep working. Any valid token can do this for its own account, but
-/// no job can. Other accounts need the scope `admin`.
+/// Signs the person out everywhere, and stops jobs that act as the account. Tokens keep working. For its own account, a token needs the default scopes of its role
+/// for all crates. No job can do this. Other accounts need the scope `admin`.
 #[utoipa::path(
     delete, path = "/api/v1/accounts/{login}/sessions", operation_id = "end_sessions", tag = "accounts",
     params(LoginPath),

@@ -132,8 +132,8 @@ pub async fn show(
 
 /// Revoke a token.
 ///
-/// After the response, no node accepts changes with the token. Reads stop within a second. Any valid token can revoke the tokens of
-/// its own account, including itself, but no job can. Other accounts need the scope `admin`.
+/// After the response, no node accepts changes with the token. Reads stop within a second. Any valid token can revoke itself, and those
+/// tokens of its own account whose scopes and packages it has. No job can. Other accounts need the scope `admin`.
 #[utoipa::path(
     delete, path = "/api/v1/tokens/{id}", operation_id = "revoke_token", tag = "accounts",
     params(("id" = String, Path, description = "ID of the token, as shown in lists.")),

@@ -164,7 +164,7 @@ fn validate(app: &App, new: NewTrust) -> Result<TrustedPipeline, ApiError> {
 /// Stop trusting a pipeline.
 ///
 /// Its jobs can no longer act as the account, even if they are already running. Needs the scope `admin`, unless the caller has trusted the
-/// pipeline and is not a job.
+/// pipeline, has its scopes and packages and `change-owners`, and is not a job.
 #[utoipa::path(
     delete, path = "/api/v1/trusts/{trust}", operation_id = "remove_trust", tag = "accounts",
     params(("trust" = String, Path, description = "ID of the pipeline, as shown in lists.")),
