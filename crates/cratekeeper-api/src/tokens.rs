@@ -29,6 +29,9 @@ pub struct Token {
     #[schema(value_type = Option<String>, format = DateTime)]
     pub expires_at: Option<Timestamp>,
     pub revoked: bool,
+    /// True if the token does not work until its owner signs in again.
+    #[serde(default)]
+    pub suspended: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

@@ -2,6 +2,7 @@
 
 use clap::Subcommand;
 use cratekeeper_api::{Account, AccountList, NewAccount, NewIdentity, NewRole, TrustList};
+use cratekeeper_base::now_ms;
 
 use super::Output;
 use super::print::{self, commas, line, note, or_dash, table};
@@ -127,7 +128,13 @@ fn list(list: AccountList) {
     table(
         ["LOGIN", "ROLE", "NAME", "STATE", "LAST SIGN-IN", "CREATED"],
         list.accounts.into_iter().map(|account| {
-            let state = if account.disabled { "disabled" } else { "active" };
+            let state = if account.disabled {
+                "disabled"
+            } else if account.tokens_sleep_at.is_some_and(|time| time.ms() <= now_ms()) {
+                "suspended"
+            } else {
+                "active"
+            };
             // No one signs in to such an account, so its tokens are never suspended.
             let signed_in = if account.identity.is_none() {
                 "token-only".to_owned()

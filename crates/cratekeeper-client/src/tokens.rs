@@ -125,6 +125,8 @@ fn list(list: TokenList) {
                 "revoked"
             } else if token.expires_at.is_some_and(|time| time.ms() <= now_ms()) {
                 "expired"
+            } else if token.suspended {
+                "suspended"
             } else {
                 "active"
             };

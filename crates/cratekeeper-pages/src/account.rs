@@ -245,6 +245,7 @@ mod tests {
             expires_at_ms: None,
             revoked: false,
             for_emergencies: false,
+            scopes_after_demotion: None,
         }
     }
 

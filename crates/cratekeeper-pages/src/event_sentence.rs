@@ -417,6 +417,7 @@ mod tests {
                 expires_at_ms: None,
                 revoked: true,
                 for_emergencies: false,
+                scopes_after_demotion: None,
             };
             let event = AccountEvent::TokenRevoked { token: token.id.clone() };
             let names = Names { revoked: Some(&token), ..Names::default() };

@@ -46,7 +46,7 @@ pub(crate) async fn me(
     let token = caller.token().and_then(|token| account.tokens.get(token));
     let me = Me {
         account: accounts::to_api(app, account),
-        token: token.map(|token| tokens::to_api(account, token)),
+        token: token.map(|token| tokens::to_api(app, account, token)),
     };
     Ok(Json(me).into_response())
 }

@@ -277,6 +277,24 @@ mod tests {
     }
 
     #[test]
+    fn a_former_administrator_loses_the_scopes_that_the_role_gave() {
+        let mut registry =
+            Registry::with(&[("root", Role::Admin), ("dana", Role::Admin), ("erin", Role::Admin)]);
+        let scopes = [Scope::Read, Scope::Policy];
+        registry.ask("dana", issue("dana", &scopes, &[], None));
+        registry.ask("root", issue("erin", &scopes, &[], None));
+
+        for (name, kept) in [("dana", &scopes[..1]), ("erin", &scopes[..])] {
+            registry
+                .ask("root", AccountCommand::SetRole { login: login(name), role: Role::Publisher });
+            let account = registry.view.account(&login(name)).unwrap();
+            let grant =
+                account.authenticate(&token("issued"), &registry.settings.sign_in, registry.now_ms);
+            assert_eq!(grant.unwrap().scopes, kept, "{name}");
+        }
+    }
+
+    #[test]
     fn only_administrators_issue_tokens_to_others() {
         let mut registry = registry();
         let scopes = [Scope::Yank, Scope::PublishNew, Scope::Yank];

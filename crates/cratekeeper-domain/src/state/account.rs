@@ -52,6 +52,8 @@ pub struct Token {
     pub revoked: bool,
     /// The cluster itself has issued the token, at its founding or for a recovery. Such tokens always work, even if no one can sign in.
     pub for_emergencies: bool,
+    /// For a token that an administrator has issued to their own account: the scopes that remain without that role.
+    pub scopes_after_demotion: Option<Vec<Scope>>,
 }
 
 impl Token {
@@ -60,10 +62,18 @@ impl Token {
         self.scopes.is_empty()
     }
 
-    fn grant(&self) -> Grant<'_> {
+    /// A former administrator must not keep the scopes that only administrators can grant. `admin` includes them.
+    fn grant(&self, role: Role) -> Grant<'_> {
+        let scopes: &[Scope] = if role == Role::Admin {
+            &self.scopes
+        } else if self.scopes.contains(&Scope::Admin) {
+            &Scope::OF_PEOPLE
+        } else {
+            self.scopes_after_demotion.as_ref().unwrap_or(&self.scopes)
+        };
         Grant {
             source: GrantSource::Token(&self.id),
-            scopes: &self.scopes,
+            scopes,
             crates: &self.crates,
             expires_at_ms: self.expires_at_ms,
         }
@@ -110,6 +120,10 @@ impl Account {
             }
             AccountEvent::AccountEnabled => self.disabled = false,
             AccountEvent::TokenIssued { token, name, hash, scopes, crates, expires_at_ms } => {
+                let is_by_self = recorded.actor.login.as_ref() == Some(&self.login);
+                let is_for_people = |scope: &Scope| {
+                    Scope::OF_PEOPLE.contains(scope) || *scope == Scope::ReadMatching
+                };
                 let issued = Token {
                     id: token.clone(),
                     name: name.clone(),
@@ -120,6 +134,8 @@ impl Account {
                     expires_at_ms: *expires_at_ms,
                     revoked: false,
                     for_emergencies: recorded.actor.login.is_none(),
+                    scopes_after_demotion: (is_by_self && self.role == Role::Admin)
+                        .then(|| scopes.iter().copied().filter(is_for_people).collect()),
                 };
                 self.tokens.insert(token.clone(), issued);
             }
@@ -212,18 +228,12 @@ impl Account {
                 rules.confirm_ms.unwrap_or_default() / DAY_MS,
                 rules.public_url,
             )),
-            _ => {
-                let mut grant = token.grant();
-                // `admin` includes scopes that only administrators can give to someone. A former one must not keep them.
-                if self.role != Role::Admin && grant.scopes.contains(&Scope::Admin) {
-                    grant.scopes = &Scope::OF_PEOPLE;
-                }
-                Ok(grant)
-            }
+            _ => Ok(token.grant(self.role)),
         }
     }
 
-    fn is_suspended(&self, token: &Token, rules: &SignInRules, now_ms: u64) -> bool {
+    /// Returns whether the token does not work until the next sign-in.
+    pub fn is_suspended(&self, token: &Token, rules: &SignInRules, now_ms: u64) -> bool {
         !token.for_emergencies && self.is_away(rules, now_ms)
     }
 

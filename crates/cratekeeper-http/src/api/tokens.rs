@@ -24,7 +24,7 @@ use crate::schema::LoginPath;
 const TOKEN_LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns a token as the API shows it, without its secret.
-pub fn to_api(account: &Account, token: &Token) -> api::Token {
+pub fn to_api(app: &App, account: &Account, token: &Token) -> api::Token {
     api::Token {
         id: token.id.as_str().to_owned(),
         name: token.name.clone(),
@@ -34,6 +34,7 @@ pub fn to_api(account: &Account, token: &Token) -> api::Token {
         created_at: Timestamp(token.created_at_ms),
         expires_at: token.expires_at_ms.map(Timestamp),
         revoked: token.revoked,
+        suspended: account.is_suspended(token, &app.settings.domain.sign_in, app.cluster.time_ms()),
     }
 }
 
@@ -60,7 +61,7 @@ pub async fn list(
     may_manage(&caller, &login)?;
     let account = account(&app, &login)?;
     let tokens = account.tokens.values();
-    Ok(Json(TokenList { tokens: tokens.map(|token| to_api(&account, token)).collect() }))
+    Ok(Json(TokenList { tokens: tokens.map(|token| to_api(&app, &account, token)).collect() }))
 }
 
 /// Issue a token.
@@ -127,7 +128,7 @@ pub async fn show(
 ) -> Result<Json<api::Token>, ApiError> {
     let (id, owner) = managed(&app, &caller, &id).await?;
     let token = owner.tokens.get(&id).ok_or_else(|| no_token(&id))?;
-    Ok(Json(to_api(&owner, token)))
+    Ok(Json(to_api(&app, &owner, token)))
 }
 
 /// Revoke a token.
