@@ -13,7 +13,7 @@ pub struct TokenList {
 
 /// A token without its secret.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-#[schema(example = json!({"id": "0123456789abcdef", "name": "ci", "login": "alice", "scopes": ["publish-update"], "crates": ["acme-*"], "created_at": "2026-11-21T12:00:00Z", "expires_at": null, "revoked": false}))]
+#[schema(example = json!({"id": "0123456789abcdef", "name": "ci", "login": "alice", "scopes": ["publish-update"], "crates": ["acme-*"], "created_at": "2026-11-21T12:00:00Z", "expires_at": null, "revoked": false, "suspended": false}))]
 pub struct Token {
     pub id: String,
     pub name: String,

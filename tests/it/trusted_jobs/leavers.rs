@@ -80,6 +80,32 @@ async fn a_former_owner_cannot_widen_the_pipeline_of_a_team() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_former_member_gets_no_new_crates_of_the_teams_pipeline() {
+    let gitlab = IdentityProvider::start().await;
+    let setup = accepting(1, "gitlab", &gitlab).set("registry.read_access", "authenticated");
+    let cluster = setup.start().await;
+    let admin = cluster.admin();
+    let alice = admin.publisher("alice").await;
+    for command in
+        ["team create crypto", "team add crypto alice", "limit secret-* --to team:crypto"]
+    {
+        cluster.cli(command).ok().await;
+    }
+    let id = alice.trust(pipeline("acme/keys", &["read", "publish-new"], "secret-*")).await;
+    let token = gitlab.job_token(gitlab_job(&gitlab, "acme/keys"), &cluster.public_url);
+    let job = admin.with_token(&token);
+
+    job.publish(&Package::new("secret-one", "1.0.0")).await.expect_ok("a new crate");
+    cluster.cli("team remove crypto alice").ok().await;
+    job.publish(&Package::new("secret-two", "1.0.0")).await.expect_ok("a new crate");
+    alice.download("secret-one", "1.0.0").await.expect_ok("her own crate");
+    alice.download("secret-two", "1.0.0").await.expect_status(404);
+
+    cluster.cli("account role alice reader").ok().await;
+    alice.delete(&format!("/api/v1/trusts/{id}")).await.expect_status(403);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_pull_secret_ends_no_stronger_credential_of_its_account() {
     let gitlab = IdentityProvider::start().await;
     let cluster = accepting(1, "gitlab", &gitlab).start().await;

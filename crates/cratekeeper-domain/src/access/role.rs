@@ -39,6 +39,15 @@ impl Role {
             Role::Reader => matches!(scope, Scope::Read | Scope::ReadMatching),
         }
     }
+
+    /// Replaces the scope `admin` of a former administrator by the scopes of ordinary people.
+    pub(crate) fn limit(self, scopes: &[Scope]) -> &[Scope] {
+        if self != Role::Admin && scopes.contains(&Scope::Admin) {
+            &Scope::OF_PEOPLE
+        } else {
+            scopes
+        }
+    }
 }
 
 impl std::fmt::Display for Role {

@@ -116,7 +116,7 @@ impl<'a> Caller<'a> {
             return Ok(());
         }
         forbidden(format!(
-            "your {} cannot end {what}, because it lacks some of the same scopes or packages; use a token that has them, or ask an administrator",
+            "your {} cannot end {what}, because it lacks some of the same scopes or packages; use a token that has them, or ask an administrator. Every token can revoke itself",
             held.source,
         ))
     }

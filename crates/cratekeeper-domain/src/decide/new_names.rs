@@ -85,7 +85,7 @@ fn owners_by_namespace(
 ) -> Result<Vec<OwnershipEvent>, Rejection> {
     match view.namespace_of(package) {
         None => owners_without_namespace(package, caller, view),
-        Some((_, NameOwner::Company)) => Ok(caller.first_owners().collect()),
+        Some((_, NameOwner::Company)) => Ok(caller.first_owners(package, view)),
         Some((pattern, NameOwner::Team(team))) => {
             owners_in_team(team, pattern, package, caller, view)
         }
@@ -234,7 +234,7 @@ fn owners_in_team(
 ) -> Result<Vec<OwnershipEvent>, Rejection> {
     let Some(team) = caller.access.teams.get(name) else {
         if caller.is_administrator() {
-            return Ok(caller.first_owners().collect());
+            return Ok(caller.first_owners(package, view));
         }
         return forbidden(format!(
             "`{package}` belongs to the team `{name}`, which was removed; ask an administrator to run `cratekeeper namespace claim '{pattern}'`"
@@ -273,7 +273,7 @@ fn owners_without_namespace(
         !caller.access.requires_namespaces
     };
     if is_open || caller.is_administrator() {
-        return Ok(caller.first_owners().collect());
+        return Ok(caller.first_owners(package, view));
     }
     let claim = format!("`cratekeeper namespace claim {}`", Namespace::suggested_for(package));
     let advice = if caller.account.role == Role::Admin {

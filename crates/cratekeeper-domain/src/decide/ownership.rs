@@ -11,7 +11,7 @@ use crate::limits::{OWNERS_MAX, OWNERS_PER_REQUEST_MAX};
 use crate::name::{Owner, PackageId};
 use crate::rejection::{Rejection, forbidden, invalid, missing};
 use crate::state::access::visibility::Reader;
-use crate::state::{Ownership, StreamState, View};
+use crate::state::{Account, Ownership, StreamState, View};
 
 impl View {
     /// Returns the owners of a package, with its ID as it was published.
@@ -101,12 +101,16 @@ impl Caller<'_> {
     }
 
     /// Returns the owners of a package that the caller creates.
-    pub(super) fn first_owners(&self) -> impl Iterator<Item = OwnershipEvent> {
+    pub(super) fn first_owners(&self, package: &PackageId, view: &View) -> Vec<OwnershipEvent> {
         let own = &self.account.login;
+        // The creator of a pipeline may have left the team that can read its packages.
+        let is_hidden =
+            |person: &Account| self.access.hides(package, &BTreeSet::new(), Some(person));
         // Otherwise, no person could manage a package that a job has created.
-        let person = self.trusted_by().filter(|by| *by != own);
+        let person =
+            self.trusted_by().filter(|by| *by != own && !view.account(by).is_some_and(is_hidden));
         let logins = [own].into_iter().chain(person);
-        logins.map(|login| OwnershipEvent::OwnerAdded { owner: login.clone().into() })
+        logins.map(|login| OwnershipEvent::OwnerAdded { owner: login.clone().into() }).collect()
     }
 }
 

@@ -94,7 +94,11 @@ pub(super) fn revoke(
         Some(token) if token.revoked => Ok(Vec::new()),
         Some(token) => {
             // An invitation stands for all rights of the person.
-            let scopes = if token.is_invitation() { &Scope::OF_PEOPLE[..] } else { &token.scopes };
+            let scopes = if token.is_invitation() {
+                &Scope::OF_PEOPLE[..]
+            } else {
+                token.scopes_with(account.role)
+            };
             if caller.authenticate()?.source != GrantSource::Token(&token.id) {
                 caller.may_end(&format!("the token `{}`", token.id), scopes, &token.crates)?;
             }

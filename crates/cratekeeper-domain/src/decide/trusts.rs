@@ -219,8 +219,10 @@ pub(super) fn distrust(id: &TrustId, caller: &Caller<'_>) -> Decision<AccessEven
             "there is no trusted pipeline `{id}`; list the pipelines to see their IDs"
         ));
     };
+    let Account { login, role, .. } = caller.account;
+    let is_demoted = known.trust.login != *login && !role.allows(Scope::ChangeOwners);
     // A job may act as the creator.
-    if held.is_job() || known.by.as_ref() != Some(&caller.account.login) {
+    if held.is_job() || known.by.as_ref() != Some(login) || is_demoted {
         caller.may_administer()?;
     }
 

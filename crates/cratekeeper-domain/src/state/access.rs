@@ -244,10 +244,11 @@ impl Access {
         })
     }
 
-    /// Returns what the jobs of a trusted pipeline may do until `expires_at_ms`.
+    /// Returns what the jobs of a trusted pipeline may do until `expires_at_ms`. `role` is that of their account.
     pub(crate) fn grant(
         &self,
         trust: &TrustId,
+        role: Role,
         expires_at_ms: u64,
     ) -> Result<Grant<'_>, Rejection> {
         let Some(TrustedJobs { trust, .. }) = self.trusts.get(trust) else {
@@ -257,7 +258,7 @@ impl Access {
         };
         Ok(Grant {
             source: GrantSource::TrustedPipeline(&trust.id),
-            scopes: &trust.scopes,
+            scopes: role.limit(&trust.scopes),
             crates: &trust.crates,
             expires_at_ms: Some(expires_at_ms),
         })

@@ -62,18 +62,19 @@ impl Token {
         self.scopes.is_empty()
     }
 
-    /// A former administrator must not keep the scopes that only administrators can grant. `admin` includes them.
+    /// Returns the scopes that count if its account has this role. A former administrator must not keep those that only administrators can
+    /// grant. `admin` includes them.
+    pub(crate) fn scopes_with(&self, role: Role) -> &[Scope] {
+        match &self.scopes_after_demotion {
+            Some(kept) if role != Role::Admin && !self.scopes.contains(&Scope::Admin) => kept,
+            _ => role.limit(&self.scopes),
+        }
+    }
+
     fn grant(&self, role: Role) -> Grant<'_> {
-        let scopes: &[Scope] = if role == Role::Admin {
-            &self.scopes
-        } else if self.scopes.contains(&Scope::Admin) {
-            &Scope::OF_PEOPLE
-        } else {
-            self.scopes_after_demotion.as_ref().unwrap_or(&self.scopes)
-        };
         Grant {
             source: GrantSource::Token(&self.id),
-            scopes,
+            scopes: self.scopes_with(role),
             crates: &self.crates,
             expires_at_ms: self.expires_at_ms,
         }

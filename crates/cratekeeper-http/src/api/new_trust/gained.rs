@@ -35,23 +35,31 @@ pub(super) async fn must_hold_gained_rights(
 
     let person = app.cluster.account(&caller.account.login)?;
     let person = person.unwrap_or_else(|| Arc::clone(&caller.account));
-    let reads_more = reads_more(known.as_ref(), trust);
+    let reads_all = known.as_ref().is_some_and(|it| it.scopes.contains(&Scope::Read));
+    let is_changed = known.as_ref() != Some(trust);
     let has_further_limits = access.limits.values().any(|limit| {
         access.includes(&limit.readers, &account) && !access.includes(&limit.readers, &person)
     });
+    // A team lets its members create packages in its namespaces.
+    let has_further_teams =
+        access.teams.values().any(|team| team.has(&account) && !team.has(&person));
+    let gains_membership = is_changed
+        && ((has_further_limits && !reads_all)
+            || (has_further_teams && trust.scopes.contains(&Scope::PublishNew)));
 
     let (wanted, visibility) = (trust.clone(), visibility_for(app, Some(caller)));
     let gains_package = read_blocking(app, move |app| {
         for package in packages_without(app, &account, &person)? {
             if changes_more(known.as_ref(), &wanted, &package)
-                || (reads_more && !app.cluster.can_see_package(&visibility, &package)?)
+                || (reads_more(known.as_ref(), &wanted, &package)
+                    && !app.cluster.can_see_package(&visibility, &package)?)
             {
                 return Ok(true);
             }
         }
         Ok(false)
     });
-    if (reads_more && has_further_limits) || gains_package.await? {
+    if gains_membership || gains_package.await? {
         // The packages may be hidden from the caller.
         return Err(ApiError::forbidden(format!(
             "the account `{login}` owns or reads packages that you do not, so these jobs would gain rights that you lack; ask an administrator"
@@ -66,17 +74,23 @@ fn packages_without(
     account: &Account,
     person: &Account,
 ) -> Result<Vec<PackageId>, ApiError> {
-    let packages_of =
-        |account| Ok::<_, ApiError>(app.cluster.packages_of(account)?.ok_or_else(not_prepared)?);
-    let own = BTreeSet::from_iter(packages_of(person)?);
-    let mut packages = packages_of(account)?;
+    let own = BTreeSet::from_iter(app.cluster.packages_of(person)?.ok_or_else(not_prepared)?);
+    let mut packages = app.cluster.packages_of(account)?.ok_or_else(not_prepared)?;
     packages.retain(|package| !own.contains(package));
     Ok(packages)
 }
 
 /// Every valid job sees the packages that its account sees, so new jobs count whatever their scopes are.
-fn reads_more(known: Option<&TrustedPipeline>, trust: &TrustedPipeline) -> bool {
-    known.is_none_or(|known| known != trust && !known.scopes.contains(&Scope::Read))
+fn reads_more(
+    known: Option<&TrustedPipeline>,
+    trust: &TrustedPipeline,
+    package: &PackageId,
+) -> bool {
+    let reads = |it: &TrustedPipeline| {
+        it.scopes.contains(&Scope::Read)
+            || (it.scopes.contains(&Scope::ReadMatching) && names(it, package))
+    };
+    known.is_none_or(|known| reads(trust) && !reads(known))
 }
 
 fn changes_more(
@@ -84,7 +98,12 @@ fn changes_more(
     trust: &TrustedPipeline,
     package: &PackageId,
 ) -> bool {
-    let names = |it: &TrustedPipeline| it.crates.iter().any(|pattern| pattern.matches(package));
-    let had = |scope: &Scope| known.is_some_and(|it| names(it) && it.scopes.contains(scope));
-    names(trust) && trust.scopes.iter().any(|scope| !had(scope) && !Scope::only_read(&[*scope]))
+    let had =
+        |scope: &Scope| known.is_some_and(|it| names(it, package) && it.scopes.contains(scope));
+    names(trust, package)
+        && trust.scopes.iter().any(|scope| !had(scope) && !Scope::only_read(&[*scope]))
+}
+
+fn names(trust: &TrustedPipeline, package: &PackageId) -> bool {
+    trust.crates.iter().any(|pattern| pattern.matches(package))
 }
