@@ -36,6 +36,8 @@ const UNDISPUTED_FOR: Duration = Duration::from_secs(20);
 const STORE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The same while the node runs. A store that is only slow is not a fault.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+/// A write to a directory needs two syncs, which can take five seconds each on a disk that is only slow.
+const WRITE_PROBE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// What a process needs to keep its record.
 pub(crate) struct Recorder {
@@ -133,13 +135,8 @@ impl Node {
         self.health.note_fault(Probe::Record, fault);
     }
 
-    fn record_timeout(&self) -> Duration {
-        match self.member() {
-            None => STORE_TIMEOUT,
-            // The store can be a directory on the same slow disk, where a write needs two syncs.
-            Some(_) if self.delay().is_some() => 2 * PROBE_TIMEOUT,
-            Some(_) => PROBE_TIMEOUT,
-        }
+    fn record_timeout(&self, while_running: Duration) -> Duration {
+        if self.member().is_some() { while_running } else { STORE_TIMEOUT }
     }
 
     fn write_starts(&self, starts: u64) -> Result<(), Problem> {
@@ -156,7 +153,7 @@ impl Node {
 
     async fn read_record(&self, identity: &Identity) -> Result<Option<Progress>, Problem> {
         let read = (self.options.records.read)(identity.incarnation.clone());
-        let read = within(self.record_timeout(), read).await;
+        let read = within(self.record_timeout(PROBE_TIMEOUT), read).await;
         let Some(bytes) = read.map_err(|why| Problem::Fault(Fault::BlobReads, why))? else {
             return Ok(None);
         };
@@ -168,7 +165,7 @@ impl Node {
     async fn write_record(&self, identity: &Identity, progress: &Progress) -> Result<(), Problem> {
         let text = progress.encode().map_err(|error| Problem::Unusable(error.to_string()))?;
         let write = (self.options.records.write)(identity.incarnation.clone(), text.into());
-        let written = within(self.record_timeout(), write).await;
+        let written = within(self.record_timeout(WRITE_PROBE_TIMEOUT), write).await;
         written.map_err(|why| Problem::Fault(Fault::BlobWrites, why))
     }
 }
