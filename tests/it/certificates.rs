@@ -34,6 +34,9 @@ async fn a_sole_member_opens_its_peer_port_only_with_a_certificate() {
     cluster.nodes[0].set("peer.insecure", false);
     cluster.nodes[0].start_and_wait().await;
     assert!(TcpStream::connect(cluster.nodes[0].peer).await.is_err(), "the port is open");
+    let join = format!("cluster join {}", cluster.nodes[1].peer);
+    let refused = cluster.cli(join.as_str()).fails().await;
+    assert!(refused.contains("the peer port of this node is closed"), "{refused}");
     cluster.admin().publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a publish");
 
     cluster.nodes[0].stop().await;

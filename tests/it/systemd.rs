@@ -147,7 +147,7 @@ fn check(scratch: &Scratch, configuration: &str) {
             ca: place("tls").join(format!("{name}-ca.crt")),
         };
         fs::create_dir_all(place("tls")).expect("the test's directory is writable");
-        files.issue(&Leaf::of(host), &authority);
+        files.issue(&Leaf::of(host).cluster("crates.example.org"), &authority);
         files.trust(&[&authority]);
     }
     fs::create_dir_all(place("credentials")).expect("the test's directory is writable");

@@ -44,20 +44,28 @@ pub(crate) struct NewArguments {
     /// Replace an existing certificate. Running nodes reload it within seconds.
     #[arg(long)]
     replace: bool,
+    #[arg(skip)]
+    is_local_peer: bool,
 }
 
 impl NewArguments {
-    /// A peer certificate for a node on this machine, which replaces an earlier one.
-    pub(crate) fn for_local_peer(dir: PathBuf, name: &str, host: String, cluster: &str) -> Self {
+    /// A peer certificate for a node on this machine, which replaces an earlier one. It names no cluster, because the configured ID may not be
+    /// the stored one, and its authority signs nothing else.
+    pub(crate) fn for_local_peer(dir: PathBuf, name: &str, host: String) -> NewArguments {
         NewArguments {
             dir,
             host: vec![host],
-            cluster: Some(cluster.to_owned()),
+            cluster: None,
             name: Some(name.to_owned()),
             days: AUTHORITY_DAYS,
             ca_days: AUTHORITY_DAYS,
             replace: true,
+            is_local_peer: true,
         }
+    }
+
+    fn is_for_peers(&self) -> bool {
+        self.is_local_peer || self.cluster.is_some()
     }
 }
 
@@ -91,6 +99,7 @@ pub(crate) struct Files {
     pub(crate) certificate: PathBuf,
     pub(crate) key: PathBuf,
     is_for_peers: bool,
+    names_cluster: bool,
 }
 
 impl Files {
@@ -112,7 +121,8 @@ impl Files {
             authority_key: pem(&format!("{AUTHORITY}-key")),
             certificate: pem(&name),
             key: pem(&format!("{name}-key")),
-            is_for_peers: arguments.cluster.is_some(),
+            is_for_peers: arguments.is_for_peers(),
+            names_cluster: arguments.cluster.is_some(),
         })
     }
 
@@ -129,6 +139,8 @@ impl Files {
         ];
         if self.is_for_peers {
             lines.push(line("tls_ca", &self.authority));
+        }
+        if self.names_cluster {
             lines.push("require_cluster_in_certificate = true".to_owned());
         }
         lines.join("\n")
@@ -156,6 +168,8 @@ fn params(arguments: &NewArguments) -> anyhow::Result<CertificateParams> {
         let uri = format!("cratekeeper://{cluster}");
         let uri = uri.try_into().context("--cluster")?;
         params.subject_alt_names.push(SanType::URI(uri));
+    }
+    if arguments.is_for_peers() {
         // Each node also connects to the others as a client.
         let calls = ExtendedKeyUsagePurpose::ClientAuth;
         params.extended_key_usages.push(calls);
@@ -248,6 +262,7 @@ mod tests {
             days: 30,
             ca_days: 60,
             replace: false,
+            is_local_peer: false,
         }
     }
 

@@ -79,7 +79,7 @@ async fn leaving_the_last_group_ends_its_rights_but_an_outage_does_not() {
     provider.reply("/userinfo", Reply::status(503));
     let before = admin.sequence().await;
     let refused = browser.sign_in().await;
-    assert!(refused.text().contains("cannot confirm your groups"), "{}", refused.text());
+    assert!(refused.text().contains("Cannot confirm your groups"), "{}", refused.text());
     assert_eq!(admin.sequence().await, before, "the sign-in has renewed rights");
     assert_eq!(role(&admin).await, "admin");
 

@@ -11,6 +11,7 @@ use crate::api::{MembershipError, NodeRole, Request};
 use crate::node::Node;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+const PORT_IS_CLOSED: &str = "cannot add a node: the peer port of this node is closed. Set peer.listen, peer.advertise, peer.tls_certificate, peer.tls_key and peer.tls_ca, and restart it";
 
 impl Node {
     /// See `Cluster::invite`. Any member can invite a node.
@@ -21,6 +22,10 @@ impl Node {
         deadline: Instant,
     ) -> Result<u64, MembershipError> {
         let member = self.member().ok_or(MembershipError::NoLeader)?;
+        if !self.options.expects_peers {
+            return Err(MembershipError::Refused(PORT_IS_CLOSED.to_owned()));
+        }
+
         let mut peers: Vec<String> =
             member.members().into_iter().map(|(_, member)| member.address).collect();
         if peers.iter().any(|peer| peer == address) {

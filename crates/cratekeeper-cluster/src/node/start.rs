@@ -47,9 +47,7 @@ fn peer_listen(options: &NodeOptions, state: &State) -> Result<Option<SocketAddr
     let stored =
         stored.map_err(|error| while_starting(&options.data_dir, "read the members", error))?;
     if stored.membership().nodes().count() <= 1 {
-        tracing::info!(
-            "the peer port stays closed, because this node is alone. To add nodes, set peer.tls_certificate, peer.tls_key and peer.tls_ca"
-        );
+        tracing::info!("the peer port stays closed, because this node is alone");
         return Ok(None);
     }
 
@@ -66,7 +64,7 @@ async fn bind(listen: Option<SocketAddr>) -> Result<Option<BoundPeer>, StartErro
 }
 
 impl Node {
-    pub(crate) async fn start(options: NodeOptions) -> Result<Arc<Node>, StartError> {
+    pub(crate) async fn start(mut options: NodeOptions) -> Result<Arc<Node>, StartError> {
         let thread =
             RaftThread::start().map_err(|error| storage("start the Raft runtime", error))?;
         let file = open_volume(&options.data_dir)?;
@@ -92,6 +90,7 @@ impl Node {
             .await
             .map_err(|error| storage("start the peer service", io::Error::other(error)))?;
         let bound = bound?;
+        options.expects_peers = bound.is_some();
 
         let node = Node::new(options, file, Stores { log, state }, dialer, thread);
         let host = node.host.clone();

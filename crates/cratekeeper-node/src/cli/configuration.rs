@@ -187,6 +187,9 @@ fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
             warnings.push(format!("the URL of webhook.{name} is not HTTPS. Others on the network can read it, and all events"));
         }
     }
+    if settings.peer_tls.as_ref().is_some_and(|tls| !tls.require_cluster) {
+        warnings.push("every certificate of the CA in peer.tls_ca can join the cluster. If that CA also signs for other services, issue certificates that name the cluster, and set peer.require_cluster_in_certificate".to_owned());
+    }
     warnings.extend(public_issuer_warnings(config));
     warnings.extend(old_tokens_warning(settings));
     if let Some(backup) = &settings.backup

@@ -113,11 +113,8 @@ fn secure_peers(
         return Ok(());
     }
 
-    let cluster = value("cluster", "id").and_then(Value::as_str);
-    let cluster =
-        cluster.context("cannot issue certificates for the nodes: set cluster.id to a text")?;
     let (certs, host) = (directory.path().join("certs"), entry.peer.ip().to_string());
-    let (files, _) = issue(&NewArguments::for_local_peer(certs, &entry.name, host, cluster))?;
+    let (files, _) = issue(&NewArguments::for_local_peer(certs, &entry.name, host))?;
     merge(config, files.configuration().parse()?);
     Ok(())
 }
@@ -261,7 +258,6 @@ mod tests {
         [peer]
         advertise = "PEER-1"
         listen = "PEER-1"
-        require_cluster_in_certificate = true
         tls_ca = "DIR/certs/ca.pem"
         tls_certificate = "DIR/certs/node-1.pem"
         tls_key = "DIR/certs/node-1-key.pem"

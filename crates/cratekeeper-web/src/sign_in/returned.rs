@@ -27,7 +27,7 @@ use crate::visit::{AnyVisit, Visit};
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a node tries again because it did not know the newest state of the account.
 const RETRIES_MAX: usize = 2;
-const GROUPS_UNKNOWN: &str = "cannot confirm your groups: the userinfo endpoint of the sign-in provider has failed. Your tokens still work. Try again later, or ask an administrator";
+const GROUPS_UNKNOWN: &str = "cannot confirm your groups: the userinfo endpoint of the sign-in provider has failed. Try again later, or ask an administrator";
 
 /// A session that has begun.
 struct Begun {
