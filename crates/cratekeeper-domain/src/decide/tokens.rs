@@ -244,7 +244,7 @@ mod tests {
     use insta::assert_snapshot;
 
     use crate::test_registry::{NOW_MS, Registry, login, token};
-    use crate::{AccountCommand, AccountEvent, IssueToken, Pattern, Scope, TokenHash};
+    use crate::{AccountCommand, AccountEvent, IssueToken, Pattern, Role, Scope, TokenHash};
 
     fn registry() -> Registry {
         let mut registry = Registry::with_three_accounts();
