@@ -372,8 +372,7 @@ mod tests {
         let mut registry = registry();
         assert_snapshot!(registry.ask("bob", revoke("alice", "weak")), @"Forbidden: the account `bob` has the role publisher, which does not allow `admin`; ask an administrator");
         assert_snapshot!(registry.ask("alice", revoke("alice", "no such")), @"Missing: `alice` has no token `6ca085ba66502d36`; list the account's tokens to see their IDs");
-        assert_snapshot!(registry.ask_with("alice", "weak", revoke("alice", "alice's token")), @r#"account:alice TokenRevoked { token: TokenId("4d63559a10572d24") }"#);
-        assert_snapshot!(registry.ask("alice", revoke("alice", "weak")), @"Unauthenticated: the token `4d63559a10572d24` of `alice` was revoked; log in with another one");
+        assert_snapshot!(registry.ask_with("alice", "weak", revoke("alice", "alice's token")), @"Forbidden: your token `481ba4019c9d2710` cannot end the token `4d63559a10572d24`, because it lacks some of the same scopes or packages; use a token that has them, or ask an administrator. Every token can revoke itself");
         assert_snapshot!(registry.ask("root", revoke("alice", "weak")), @r#"account:alice TokenRevoked { token: TokenId("481ba4019c9d2710") }"#);
         assert_snapshot!(registry.ask("root", revoke("alice", "weak")), @"nothing to do");
     }
