@@ -6,6 +6,8 @@ x-node: &node
   image: ${CRATEKEEPER_IMAGE:-cratekeeper:0.7.0}
   environment:
     CRATEKEEPER_HTTP__PUBLIC_URL: ${PUBLIC_URL:-http://localhost:8080}
+    # ./start sets it for a new installation. Nodes ignore an empty value, so older installations keep their behavior.
+    CRATEKEEPER_REGISTRY__READ_ACCESS: "${READ_ACCESS:-}"
     CRATEKEEPER_TARBALLS__ACCESS_KEY_ID: ${GARAGE_ACCESS_KEY:?run ./start, which creates .env}
     CRATEKEEPER_TARBALLS__SECRET_ACCESS_KEY: ${GARAGE_SECRET_KEY:?run ./start, which creates .env}
   depends_on:

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    BASE_IMAGE, Cargo, Client, Compose, Container, Containers, IMAGE, Namespace, Process, Scratch,
-    cratekeeper, haproxy, installed_tool, interpolate, wait_until, workspace,
+    BASE_IMAGE, Cargo, Client, Compose, Container, Containers, IMAGE, NO_TOKEN, Namespace, Process,
+    Scratch, cratekeeper, free_port, haproxy, installed_tool, interpolate, wait_until, workspace,
 };
 
 use crate::reads::Reads;
@@ -104,6 +104,115 @@ fn every_configuration_that_compose_gives_a_node_is_accepted() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_compose_installation_refuses_anonymous_reads() {
+    let scratch = Scratch::new();
+    let environment = node_environment("compose.yaml", &secrets(&scratch));
+    assert_eq!(anonymous_read_status(&text("cratekeeper.toml"), &environment).await, 401);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_older_compose_installation_keeps_its_read_access() {
+    let scratch = Scratch::new();
+    let old = "GARAGE_RPC_SECRET=a\nGARAGE_ACCESS_KEY=b\nGARAGE_SECRET_KEY=c\n";
+    fs::write(scratch.path().join(".env"), old).expect("it is writable");
+    let said = start(&scratch);
+    assert!(said.contains("add READ_ACCESS=authenticated to .env"), "{said}");
+
+    let environment = node_environment("compose.yaml", &saved(&scratch));
+    let public = text("cratekeeper.toml");
+    assert_eq!(anonymous_read_status(&public, &environment).await, 200);
+    let edited = format!("{public}[registry]\nread_access = \"authenticated\"\n");
+    assert_eq!(anonymous_read_status(&edited, &environment).await, 401);
+}
+
+#[test]
+fn start_requires_tokens_only_if_the_nodes_cannot_have_run() {
+    for (before, expected) in [
+        ("PUBLIC_PORT=8000", Some("authenticated")),
+        ("GARAGE_RPC_SECRET=\n", Some("authenticated")),
+        ("READ_ACCESS=public\n", Some("public")),
+        ("GARAGE_RPC_SECRET=a\n", None),
+        ("export GARAGE_RPC_SECRET=a\n", None),
+    ] {
+        let scratch = Scratch::new();
+        fs::write(scratch.path().join(".env"), before).expect("it is writable");
+        let variables = secrets(&scratch);
+        assert_eq!(variables.get("READ_ACCESS").map(String::as_str), expected, "{before}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_new_single_node_refuses_anonymous_reads() {
+    // An older single node shares `.env` with three nodes that were started later.
+    let older = Scratch::new();
+    let environment = node_environment("single-node.yaml", &secrets(&older));
+    assert_eq!(anonymous_read_status("", &environment).await, 200);
+
+    let new = Scratch::new();
+    let readme = text("README.md");
+    let command = readme.lines().find(|line| line.ends_with(">> .env"));
+    let command = command.expect("the page has a command that writes .env");
+    let status = Command::new("sh").args(["-c", command]).current_dir(new.path()).status();
+    assert!(status.expect("a shell starts").success(), "{command}");
+    let environment = node_environment("single-node.yaml", &saved(&new));
+    assert_eq!(anonymous_read_status("", &environment).await, 401);
+}
+
+/// Returns the environment that a compose file gives its first node.
+fn node_environment(file: &str, variables: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+    let mut services = parsed(file, variables).services.into_values();
+    let node = services.find(|service| service.image.starts_with("cratekeeper:"));
+    node.expect("the file has a node").environment
+}
+
+/// Runs an example as a single node on loopback and a disk. Returns the status of a request for the index without a token.
+pub(crate) async fn anonymous_read_status(
+    configuration: &str,
+    environment: &BTreeMap<String, String>,
+) -> u16 {
+    let scratch = Scratch::new();
+    let place = scratch.path().display().to_string();
+    let file = format!("{place}/cratekeeper.toml");
+    fs::write(&file, configuration).expect("the test's directory is writable");
+    let [http, ops, peer] = [(); 3].map(|()| format!("127.0.0.1:{}", free_port()));
+    let (data, tarballs) = (format!("{place}/data"), format!("{place}/tarballs"));
+    let overrides = [
+        ("node.name", NODES[0]),
+        ("node.data_dir", data.as_str()),
+        ("http.listen", http.as_str()),
+        ("ops.listen", ops.as_str()),
+        ("peer.listen", peer.as_str()),
+        ("peer.advertise", peer.as_str()),
+        ("peer.insecure", "false"),
+        ("peer.require_cluster_in_certificate", "false"),
+        ("peer.tls_certificate", ""),
+        ("peer.tls_key", ""),
+        ("peer.tls_ca", ""),
+        ("cluster.peers", "[]"),
+        ("cluster.start", "found"),
+        ("tarballs.kind", "disk"),
+        ("tarballs.directory", tarballs.as_str()),
+    ]
+    .map(|(key, value)| format!("--set={key}={value}"));
+
+    let variables = environment.iter().map(|(name, value)| format!("{name}={value}"));
+    let serve =
+        [cratekeeper().display().to_string(), "serve".to_owned(), format!("--config={file}")];
+    let arguments = variables.chain(serve).chain(overrides);
+    let mut node = Process::start("node", Path::new("env"), arguments, &scratch.log("node"));
+    let probes = Client::new(&format!("http://{ops}"), NO_TOKEN);
+    wait_until("the node is ready", async || {
+        assert_eq!(node.exited(), None, "the node ended");
+        let answer = probes.try_send(reqwest::Method::GET, "/readyz", None, &[]).await;
+        answer.is_ok_and(|answer| answer.status == 200)
+    })
+    .await;
+
+    let client = Client::new(&format!("http://{http}"), NO_TOKEN);
+    client.get("/index/config.json").await.status
+}
+
 #[test]
 fn haproxy_accepts_the_configuration_that_compose_mounts() {
     let mut check = Command::new(haproxy());
@@ -121,13 +230,15 @@ async fn compose_runs_and_a_stopping_node_fails_no_read() {
     let scratch = Scratch::new();
     let mut project = Project::start(&scratch).await;
     let url = project.url.clone();
-    let cargo =
-        Cargo::new(&scratch, "alice", &format!("sparse+{url}/index/"), &project.token().await);
+    let token = project.token().await;
+    let cargo = Cargo::new(&scratch, "alice", &format!("sparse+{url}/index/"), &token);
     let library = cargo.library("composed", "1.0.0", "");
     let publish = ["publish", "--no-verify", "--registry", "mine"];
     cargo.ok(&library, &publish).await;
 
-    let reads = Reads::start(&url, "/index/co/mp/composed");
+    let path = "/index/co/mp/composed";
+    Client::new(&url, NO_TOKEN).get(path).await.expect_status(401);
+    let reads = Reads::with_token(&url, path, &token);
     reads.progress(20).await;
     let mut node = project.nodes.remove("cratekeeper-0").expect("it runs");
     node.signal("TERM").await;
@@ -232,7 +343,7 @@ async fn balance(
     wait_until("the balancer serves", async || {
         let path = "/index/config.json";
         let answer = client.try_send(reqwest::Method::GET, path, None, &[]).await;
-        answer.is_ok_and(|answer| answer.status == 200)
+        answer.is_ok_and(|answer| answer.status == 401)
     })
     .await;
     process
@@ -278,13 +389,17 @@ fn compose_uses_the_url_in_an_existing_file() {
 /// Returns what `./start` writes into `.env`.
 fn secrets(scratch: &Scratch) -> BTreeMap<String, String> {
     start(scratch);
-    let text = fs::read_to_string(scratch.path().join(".env")).expect("the script wrote it");
-    let pairs = text.lines().filter_map(|line| line.split_once('='));
-    let pairs: BTreeMap<String, String> =
-        pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let pairs = saved(scratch);
     let values: BTreeSet<&String> = pairs.values().collect();
     assert_eq!(values.len(), pairs.len(), "each secret is another one");
     pairs
+}
+
+/// Returns the variables in `.env`.
+fn saved(scratch: &Scratch) -> BTreeMap<String, String> {
+    let text = fs::read_to_string(scratch.path().join(".env")).expect("the script wrote it");
+    let pairs = text.lines().filter_map(|line| line.split_once('='));
+    pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
 /// Runs `./start` with a `docker` that does nothing, and returns its output.

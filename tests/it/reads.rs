@@ -21,10 +21,15 @@ pub(crate) struct Reads {
 impl Reads {
     /// Starts clients that request `path` repeatedly. Any status except 200 counts as a failure.
     pub(crate) fn start(url: &str, path: &str) -> Reads {
+        Reads::with_token(url, path, NO_TOKEN)
+    }
+
+    /// Like [`Reads::start`], for a registry that requires a token.
+    pub(crate) fn with_token(url: &str, path: &str, token: &str) -> Reads {
         let stop = Arc::new(AtomicBool::new(false));
         let done = watch::Sender::new(0);
         let clients = (0..CLIENTS).map(|_| {
-            let client = Client::new(url, NO_TOKEN);
+            let client = Client::new(url, token);
             tokio::spawn(read(client, path.to_owned(), stop.clone(), done.clone()))
         });
         Reads { clients: clients.collect(), stop, done }

@@ -1,5 +1,6 @@
 //! The systemd unit. Systemd understands every line, the sandbox is strict, and the example configuration is valid.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -8,6 +9,8 @@ use std::process::Command;
 use cratekeeper_tests::{
     Authority, CertificateFiles, Leaf, Scratch, cratekeeper, figure, require_root, workspace,
 };
+
+use crate::compose::anonymous_read_status;
 
 /// The threshold in tenths: 15 stands for 1.5 out of 10. Systemd calls anything up to 2 "OK".
 const EXPOSURE_MAX: &str = "15";
@@ -134,6 +137,12 @@ fn the_example_configuration_is_valid_with_all_its_options() {
         assert!(uncommented.contains(shown), "{shown}: {uncommented}");
     }
     check(&scratch, &uncommented);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_example_configuration_refuses_anonymous_reads() {
+    let example = text("deploy/systemd/cratekeeper.toml");
+    assert_eq!(anonymous_read_status(&example, &BTreeMap::new()).await, 401);
 }
 
 /// Checks a configuration. Creates the certificates and secrets that it names, below the test's directory.
