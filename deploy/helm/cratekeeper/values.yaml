@@ -159,7 +159,9 @@ peerTls:
   # text). Empty: no connections between nodes, which only works for a single node.
   mode: ""
   # -- Secret with `tls.crt`, `tls.key` and `ca.crt`. The certificate must be for `*.FULLNAME-peers.NAMESPACE.svc.CLUSTERDOMAIN`, such as
-  # `*.crates-cratekeeper-peers.registry.svc.cluster.local`.
+  # `*.crates-cratekeeper-peers.registry.svc.cluster.local`. Every certificate of the CA can join the cluster, so the CA should sign nothing else.
+  # Otherwise, add the URI `cratekeeper://ID` to the certificate's alternative names, where ID is `cluster.id`.
+  # Then set `config.peer.require_cluster_in_certificate=true`.
   existingSecret: ""
   # -- Additional DNS names for the certificates that the chart or cert-manager creates.
   extraDnsNames: []
