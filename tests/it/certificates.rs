@@ -30,10 +30,7 @@ fn peer_ip(place: usize) -> IpAddr {
 async fn a_sole_member_opens_its_peer_port_only_with_a_certificate() {
     let mut cluster = Setup::nodes(1).spares(1).start().await;
     let (authority, at) = (Authority::new("nodes"), cluster.scratch.path().to_owned());
-    cluster.nodes[0].stop().await;
-    cluster.nodes[0].set("peer.insecure", false);
-    cluster.nodes[0].start_and_wait().await;
-    assert!(TcpStream::connect(cluster.nodes[0].peer).await.is_err(), "the port is open");
+    peer_port_is_closed(&mut cluster.nodes[0]).await;
     let join = format!("cluster join {}", cluster.nodes[1].peer);
     let refused = cluster.cli(join.as_str()).fails().await;
     assert!(refused.contains("the peer port of this node is closed"), "{refused}");
@@ -66,6 +63,14 @@ async fn members_on_loopback_keep_their_peer_ports_with_a_warning() {
         cluster.admin_at(place).publish(&package).await.expect_ok("a publish");
         assert!(node.said().contains("every user of this machine can join"), "{}", node.name);
     }
+}
+
+/// Restarts a sole member with the default settings of its peer port.
+pub(crate) async fn peer_port_is_closed(node: &mut Node) {
+    node.stop().await;
+    node.set("peer.insecure", false);
+    node.start_and_wait().await;
+    assert!(TcpStream::connect(node.peer).await.is_err(), "the peer port is open");
 }
 
 /// Gives a node its own address, with a certificate for it.

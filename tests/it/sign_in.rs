@@ -2,6 +2,7 @@
 
 mod across_nodes;
 mod another_provider;
+mod careers;
 mod forged_links;
 mod groups;
 mod id_tokens;
@@ -11,11 +12,14 @@ mod outages;
 mod sign_out;
 mod suspended_tokens;
 mod teams;
+mod token_policy;
+mod token_uses;
 
 use std::time::Duration;
 
 use cratekeeper_tests::{Answer, Cluster, Visitor, wait_until_within, within};
 
+pub(crate) use groups::{last_group_ends_its_rights, with_admin_group};
 pub(crate) use logins::expiring_tokens_link_nothing;
 pub(crate) use sign_out::sessions_end_on_all_nodes;
 pub(crate) use teams::former_members_publish_nothing;

@@ -3,7 +3,7 @@
 
 pub(crate) mod exchange;
 mod keyless_builds;
-mod leavers;
+pub(crate) mod leavers;
 mod one_line;
 mod owners;
 mod precedence;

@@ -326,7 +326,7 @@ impl Client {
         let answer = self.post(&path, body).await;
         assert!(answer.status < 300, "a token for {login}: {}", answer.text());
         let issued = serde_json::from_slice(&answer.body);
-        let IssuedToken { id, token } = issued.expect("id and token");
+        let IssuedToken { id, token, .. } = issued.expect("id and token");
         (id, token)
     }
 

@@ -1,6 +1,6 @@
 //! Tokens of accounts, and those that jobs get for an identity token.
 
-use cratekeeper_domain::Timestamp;
+use cratekeeper_domain::{Day, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -13,13 +13,13 @@ pub struct TokenList {
 
 /// A token without its secret.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-#[schema(example = json!({"id": "0123456789abcdef", "name": "ci", "login": "alice", "scopes": ["publish-update"], "crates": ["acme-*"], "created_at": "2026-11-21T12:00:00Z", "expires_at": null, "revoked": false, "suspended": false}))]
+#[schema(example = json!({"id": "0123456789abcdef", "name": "ci", "login": "alice", "scopes": ["publish-update"], "crates": ["acme-*"], "created_at": "2026-11-21T12:00:00Z", "expires_at": null, "revoked": false, "suspended": false, "last_used_on": "2026-11-24", "unused_since": null}))]
 pub struct Token {
     pub id: String,
     pub name: String,
     /// Login of the token's account.
     pub login: String,
-    /// Empty for an invitation, which can only be exchanged for a token.
+    /// Without those that the token has lost when an administrator was demoted. Empty for an invitation, which can only be exchanged for a token.
     pub scopes: Vec<String>,
     /// What the token can change: names of crates, IDs of other packages, or prefixes that end in `*`. Empty: all crates. With the scope
     /// `read-matching`, the token can also read only these.
@@ -32,6 +32,14 @@ pub struct Token {
     /// True if the token does not work until its owner signs in again.
     #[serde(default)]
     pub suspended: bool,
+    /// Last day of use, in UTC. Null if none is known.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, format = Date)]
+    pub last_used_on: Option<Day>,
+    /// Set if no use is known, and none has happened since this time: `created_at`, or the start of the day on which the record begins.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub unused_since: Option<Timestamp>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -47,7 +55,7 @@ pub struct NewToken {
     /// read nothing else.
     #[serde(default)]
     pub crates: Vec<String>,
-    /// Expiry time. Default: never.
+    /// Expiry time. Default: never, or after `registry.token_days_max`.
     #[schema(format = DateTime)]
     pub expires_at: Option<String>,
 }
@@ -58,6 +66,10 @@ pub struct IssuedToken {
     pub id: String,
     /// The secret token. It is not stored and never shown again.
     pub token: String,
+    /// Null if the token never expires.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub expires_at: Option<Timestamp>,
 }
 
 /// Account and permissions of the caller.

@@ -57,7 +57,7 @@ pub(super) struct CreateArguments {
     /// repeated. A token that can only read also reads nothing else. Default: every crate, and nothing else.
     #[arg(long = "package", alias = "crate", value_name = "PATTERN", value_delimiter = ',')]
     crates: Vec<String>,
-    /// `90d`, `12h`, `8w`, a date, or a date and time with offset. Default: never.
+    /// `90d`, `12h`, `8w`, a date, or a date and time with offset. Default: never, or as late as the registry allows.
     #[arg(long)]
     expires: Option<Expiry>,
 }
@@ -92,7 +92,9 @@ async fn create(arguments: CreateArguments, global: &Global) -> anyhow::Result<(
     let answer = api.post(&["accounts", &login, "tokens"]).body(&new).await?;
     print::answer_as(global.output, &answer, |issued: IssuedToken| {
         // Standard output contains only the secret, so that it can be piped to another program.
-        note(format!("token {} of {login}; it is not shown again:", issued.id));
+        let limit = issued.expires_at.filter(|_| new.expires_at.is_none());
+        let limit = limit.map(|end| format!(", valid until {}", end.day())).unwrap_or_default();
+        note(format!("token {} of {login}{limit}; it is not shown again:", issued.id));
         line(issued.token);
     })?;
     if let Some(error) = lost_output() {
@@ -119,7 +121,7 @@ async fn default_scopes(login: &str, api: &Api) -> Vec<String> {
 
 fn list(list: TokenList) {
     table(
-        ["ID", "NAME", "SCOPES", "CRATES", "CREATED", "EXPIRES", "STATE"],
+        ["ID", "NAME", "SCOPES", "CRATES", "CREATED", "EXPIRES", "STATE", "LAST USED"],
         list.tokens.into_iter().map(|token| {
             let state = if token.revoked {
                 "revoked"
@@ -130,6 +132,11 @@ fn list(list: TokenList) {
             } else {
                 "active"
             };
+            let last_use = match (token.last_used_on, token.unused_since) {
+                (None, Some(since)) if since == token.created_at => "never".to_owned(),
+                (None, Some(since)) => format!("not since {}", since.day()),
+                (day, _) => or_dash(day),
+            };
             [
                 token.id,
                 token.name,
@@ -138,6 +145,7 @@ fn list(list: TokenList) {
                 token.created_at.to_string(),
                 or_dash(token.expires_at),
                 state.to_owned(),
+                last_use,
             ]
         }),
     );

@@ -106,6 +106,7 @@ pub(crate) struct Node {
     log_database: Weak<DB>,
     member: OnceLock<JoinedNode>,
     host: Arc<PeerHost>,
+    has_peer_port: bool,
     dialer: Dialer,
     reports: watch::Sender<AppliedReport>,
     lanes: lanes::Lanes,

@@ -300,6 +300,9 @@ impl Feature {
 
     /// The quorum record in blob storage. An older leader writes none, so a partition would look like an outage.
     pub const QUORUM_RECORD: Feature = Feature::at(26, "reads without a quorum need");
+
+    /// Older nodes do not record when tokens are used. Until none is left, no token is called unused.
+    pub const TOKEN_USES: Feature = Feature::at(26, "the last uses of tokens need");
 }
 
 impl Feature {

@@ -33,8 +33,9 @@ mod withdrawal;
 pub mod words;
 
 pub use access::{
-    Claims, EXCHANGED_PREFIX, Grant, GrantSource, Job, NameOwner, Namespace, Role, Scope,
-    SignInRules, TokenHash, TokenText, TrustedPipeline, has_claim, pipeline,
+    Claims, EXCHANGED_PREFIX, Grant, GrantSource, Job, LastUse, NameOwner, Namespace, Role, Scope,
+    SignInRules, TokenHash, TokenText, TokenUses, TrustedPipeline, excludes_claim, has_claim,
+    pipeline,
 };
 pub use audit::{
     AffectedPackage, Dismissal, FindingsReport, ReportSubject, SbomObject, SbomOrigin,

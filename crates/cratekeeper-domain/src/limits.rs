@@ -18,6 +18,8 @@ pub const ACCOUNT_NAME_CHARS_MAX: usize = 128;
 pub const TOKEN_NAME_CHARS_MAX: usize = 128;
 /// Maximum number of tokens in force per account. Each decision for an account loads all its tokens.
 pub const TOKENS_MAX: usize = 1_000;
+/// Number of days for which the last use of a token is known.
+pub const TOKEN_USE_DAYS: u32 = 365;
 /// Maximum number of crate patterns of a token or a trusted pipeline. Each change compares all of them.
 pub const CRATE_PATTERNS_MAX: usize = 100;
 /// Maximum number of logins in one request that changes owners.

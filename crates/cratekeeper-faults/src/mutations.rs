@@ -248,6 +248,22 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "Nodes ignore that a session was ended.",
     },
     FaultDescription {
+        name: "sole-member-opens-peer-port",
+        sentence: "A sole member without certificates listens for other nodes.",
+    },
+    FaultDescription {
+        name: "missing-groups-change-nothing",
+        sentence: "A person without any group keeps the role and the teams.",
+    },
+    FaultDescription {
+        name: "required-claims-of-jobs-ignored",
+        sentence: "Nodes accept the jobs of all repositories of an issuer.",
+    },
+    FaultDescription {
+        name: "former-owner-widens-pipeline",
+        sentence: "The creator of a pipeline can give its jobs the packages that only its account owns.",
+    },
+    FaultDescription {
         name: "private-name-sent-upstream",
         sentence: "A mirror sends the name of a private crate to its upstream.",
     },

@@ -14,6 +14,7 @@ pub mod downloader;
 pub mod extractors;
 pub mod job;
 pub mod lacking_members;
+pub(crate) mod log_fields;
 pub mod lookup;
 pub mod old_address;
 pub mod owners;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use cratekeeper_base::CaCertificates;
-use cratekeeper_domain::{has_claim, is_loopback};
+use cratekeeper_domain::{excludes_claim, has_claim, is_loopback};
 use futures::future::BoxFuture;
 use sha2::{Digest, Sha256};
 use url::Url;
@@ -131,6 +131,11 @@ impl Issuer {
         self.must_admit(&verified)?;
         published.verified.keep(fingerprint, &verified);
         Ok(verified)
+    }
+
+    /// Returns a required claim that no job of a pipeline with these claims can have.
+    pub fn unmet_claim(&self, trusted: &cratekeeper_domain::Claims) -> Option<&(String, String)> {
+        self.job_claims.iter().find(|(name, value)| excludes_claim(trusted, name, value))
     }
 
     /// The error does not contain the expected value, because anyone can have a token of a public issuer.

@@ -6,9 +6,6 @@ use crate::fault::{IdentityFault, invalid, shown};
 use crate::sign_in_options::SignInOptions;
 use crate::token::{Values, text_claim};
 
-/// Okta sends no more groups of a person, without a notice.
-const TRUNCATED_GROUPS: usize = 100;
-
 /// A person who has signed in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Person {
@@ -19,7 +16,7 @@ pub struct Person {
     pub login: Option<String>,
     /// `None` if they are unknown, because the provider has too many to send, or its userinfo has failed.
     pub groups: Option<Vec<String>>,
-    /// The person has more groups, or probably has.
+    /// The person has more groups than the provider has sent.
     pub has_more_groups: bool,
 }
 
@@ -48,14 +45,12 @@ impl SignInOptions {
         };
         let login = text_claim(values, &self.login_claim)?;
         let login = login.and_then(|login| login.split('@').next());
-        let groups = self.groups(values)?;
-        let is_full = groups.as_ref().is_some_and(|it| it.len() == TRUNCATED_GROUPS);
         Ok(Person {
             issuer: self.issuer.url.clone(),
             subject: subject.to_owned(),
             login: login.filter(|login| !login.is_empty()).map(str::to_lowercase),
-            groups,
-            has_more_groups: is_full || self.has_groups_elsewhere(values),
+            groups: self.groups(values)?,
+            has_more_groups: self.has_groups_elsewhere(values),
         })
     }
 
@@ -151,12 +146,8 @@ mod tests {
         assert_eq!(groups(json!({"groups": ["a", "b"]})), all(&["a", "b"]));
         assert_eq!(groups(json!({"groups": "a"})), all(&["a"]));
         assert_eq!(groups(json!({"groups": []})), all(&[]));
-        for count in [99, 101] {
-            let many = vec!["a"; count];
-            assert_eq!(groups(json!({"groups": many})), all(&many));
-        }
-        let hundred = vec!["a"; 100];
-        assert_eq!(groups(json!({"groups": hundred})), sent(&hundred, true));
+        let many = vec!["a"; 100];
+        assert_eq!(groups(json!({"groups": many})), all(&many));
         let some = json!({"groups": ["a"], "_claim_names": {"groups": "src1"}});
         assert_eq!(groups(some), sent(&["a"], true));
         assert_eq!(groups(json!({"hasgroups": true})), Ok((None, true)));

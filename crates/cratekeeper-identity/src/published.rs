@@ -79,7 +79,7 @@ async fn discover(
 }
 
 impl Metadata {
-    fn text(&self, name: &str) -> Option<&str> {
+    pub(crate) fn text(&self, name: &str) -> Option<&str> {
         self.0.get(name)?.as_str()
     }
 

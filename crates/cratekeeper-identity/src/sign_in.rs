@@ -269,11 +269,13 @@ impl Provider {
         if missing.is_empty() {
             return Ok(true);
         }
-        let Ok(endpoint) = metadata.endpoint("userinfo_endpoint") else {
+        if metadata.text("userinfo_endpoint").is_none() {
             return Ok(true);
+        }
+        let userinfo = match metadata.endpoint("userinfo_endpoint") {
+            Ok(url) => self.issuer.requests.json(url.as_str(), Some(access_token)).await,
+            Err(fault) => Err(fault),
         };
-        let requests = &self.issuer.requests;
-        let userinfo = requests.json(endpoint.as_str(), Some(access_token)).await;
         let userinfo: Values = match userinfo {
             // Google and Entra ID serve it from another host, which a firewall can block. It often contains no groups either.
             Err(fault) if missing == [&self.options.groups_claim] => {

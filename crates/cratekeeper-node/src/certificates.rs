@@ -44,41 +44,49 @@ pub(crate) struct NewArguments {
     /// Replace an existing certificate. Running nodes reload it within seconds.
     #[arg(long)]
     replace: bool,
-    #[arg(skip)]
-    is_local_peer: bool,
 }
 
-impl NewArguments {
-    /// A peer certificate for a node on this machine, which replaces an earlier one. It names no cluster, because the configured ID may not be
-    /// the stored one, and its authority signs nothing else.
-    pub(crate) fn for_local_peer(dir: PathBuf, name: &str, host: String) -> NewArguments {
-        NewArguments {
-            dir,
-            host: vec![host],
-            cluster: None,
-            name: Some(name.to_owned()),
-            days: AUTHORITY_DAYS,
-            ca_days: AUTHORITY_DAYS,
-            replace: true,
-            is_local_peer: true,
-        }
-    }
+/// The port for which a certificate is issued.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Public,
+    Peer,
+    /// The certificate names no cluster, because the configured ID may not be the stored one, and its authority signs nothing else.
+    LocalPeer,
+}
 
-    fn is_for_peers(&self) -> bool {
-        self.is_local_peer || self.cluster.is_some()
-    }
+/// Issues the peer certificate of a node on this machine, which replaces an earlier one.
+pub(crate) fn issue_for_local_peer(
+    dir: PathBuf,
+    name: &str,
+    host: String,
+) -> anyhow::Result<Files> {
+    let arguments = NewArguments {
+        dir,
+        host: vec![host],
+        cluster: None,
+        name: Some(name.to_owned()),
+        days: AUTHORITY_DAYS,
+        ca_days: AUTHORITY_DAYS,
+        replace: true,
+    };
+    Ok(issue_for(&arguments, Purpose::LocalPeer)?.0)
 }
 
 /// Returns the files of the new certificate, and whether its authority is new, too.
 pub(crate) fn issue(arguments: &NewArguments) -> anyhow::Result<(Files, bool)> {
-    let files = Files::of(arguments)?;
+    issue_for(arguments, if arguments.cluster.is_some() { Purpose::Peer } else { Purpose::Public })
+}
+
+fn issue_for(arguments: &NewArguments, purpose: Purpose) -> anyhow::Result<(Files, bool)> {
+    let files = Files::of(arguments, purpose)?;
     if !arguments.replace && files.certificate.exists() {
         bail!(
             "`{}` already exists. Replace it with --replace, or choose another name with --name",
             files.certificate.display()
         );
     }
-    let params = params(arguments)?;
+    let params = params(arguments, purpose)?;
     fs::create_dir_all(&arguments.dir)
         .with_context(|| format!("cannot create `{}`", arguments.dir.display()))?;
     let (authority, made) = authority(&files, arguments.ca_days)?;
@@ -98,12 +106,11 @@ pub(crate) struct Files {
     pub(crate) authority_key: PathBuf,
     pub(crate) certificate: PathBuf,
     pub(crate) key: PathBuf,
-    is_for_peers: bool,
-    names_cluster: bool,
+    purpose: Purpose,
 }
 
 impl Files {
-    fn of(arguments: &NewArguments) -> anyhow::Result<Files> {
+    fn of(arguments: &NewArguments, purpose: Purpose) -> anyhow::Result<Files> {
         let directory = std::path::absolute(&arguments.dir).with_context(|| {
             format!("cannot resolve the directory `{}`", arguments.dir.display())
         })?;
@@ -121,8 +128,7 @@ impl Files {
             authority_key: pem(&format!("{AUTHORITY}-key")),
             certificate: pem(&name),
             key: pem(&format!("{name}-key")),
-            is_for_peers: arguments.is_for_peers(),
-            names_cluster: arguments.cluster.is_some(),
+            purpose,
         })
     }
 
@@ -133,21 +139,21 @@ impl Files {
             format!("{key} = {path}")
         };
         let mut lines = vec![
-            if self.is_for_peers { "[peer]" } else { "[http]" }.to_owned(),
+            if self.purpose == Purpose::Public { "[http]" } else { "[peer]" }.to_owned(),
             line("tls_certificate", &self.certificate),
             line("tls_key", &self.key),
         ];
-        if self.is_for_peers {
+        if self.purpose != Purpose::Public {
             lines.push(line("tls_ca", &self.authority));
         }
-        if self.names_cluster {
+        if self.purpose == Purpose::Peer {
             lines.push("require_cluster_in_certificate = true".to_owned());
         }
         lines.join("\n")
     }
 }
 
-fn params(arguments: &NewArguments) -> anyhow::Result<CertificateParams> {
+fn params(arguments: &NewArguments, purpose: Purpose) -> anyhow::Result<CertificateParams> {
     for host in &arguments.host {
         let bare = host.strip_prefix("*.").unwrap_or(host);
         let letters =
@@ -169,7 +175,7 @@ fn params(arguments: &NewArguments) -> anyhow::Result<CertificateParams> {
         let uri = uri.try_into().context("--cluster")?;
         params.subject_alt_names.push(SanType::URI(uri));
     }
-    if arguments.is_for_peers() {
+    if purpose != Purpose::Public {
         // Each node also connects to the others as a client.
         let calls = ExtendedKeyUsagePurpose::ClientAuth;
         params.extended_key_usages.push(calls);
@@ -262,7 +268,6 @@ mod tests {
             days: 30,
             ca_days: 60,
             replace: false,
-            is_local_peer: false,
         }
     }
 

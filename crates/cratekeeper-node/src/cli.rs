@@ -13,15 +13,11 @@ mod restore;
 use std::path::PathBuf;
 
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
-use cratekeeper_base::proxy_warning;
 use cratekeeper_client::{Global, Node, Output, UnusableVolume, VERSION, print};
 use cratekeeper_cluster::{Failure, needs_another_volume};
 use cratekeeper_services::tasks::keep_running;
 
-use crate::config::{
-    environment, ignored_settings, low_level_warning, one_line, path_warning, plain_text_warning,
-    public_issuer_warnings, relative_store, without_passwords,
-};
+use crate::config::{one_line, without_passwords};
 use crate::observe::{self, LevelSwitch};
 use crate::{dev, serve};
 
@@ -104,17 +100,7 @@ async fn serve(arguments: ServeArguments) -> anyhow::Result<()> {
     let observed = observe::install(&config, &settings)?;
     tracing::info!(version = VERSION.as_str(), configuration = one_line(&config)?, "starting");
     settings.apply_memory_budget();
-    let mut warnings = ignored_settings(environment());
-    warnings.extend(public_issuer_warnings(&config));
-    let about_path = path_warning(&settings.http.public_url);
-    let others = [
-        relative_store(&config),
-        about_path,
-        proxy_warning(),
-        low_level_warning(&config),
-        plain_text_warning(&config, &settings),
-    ];
-    for warning in warnings.into_iter().chain(others.into_iter().flatten()) {
+    for warning in configuration::start_warnings(&config, &settings) {
         tracing::warn!("{warning}");
     }
     let mut stop = serve::Stop::on_signals(serve::Handover::Lead)?;

@@ -334,6 +334,7 @@ pub(crate) async fn record_last_uses(app: &App) {
                 app.downloads.share_last(&app.cluster),
                 app.downloaded_by.share_last(&app.cluster),
                 app.refusals.share(&app.cluster),
+                app.authentication.token_uses.share(&app.cluster),
             )
         }),
     );

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use cratekeeper_domain::{
     Account, Format, Grant, GrantSource, Pattern, Scope, Session, SessionId, TeamName, Token,
-    TokenId, TokenText,
+    TokenId, TokenText, TokenUses,
 };
 use maud::{Markup, html};
 pub(crate) use role::role_in_words;
@@ -44,6 +44,9 @@ pub struct AccountPage<'a> {
     pub lacks_groups: bool,
     /// Time from which on the tokens do not work without another sign-in.
     pub tokens_sleep_at_ms: Option<u64>,
+    pub token_uses: &'a TokenUses,
+    /// Time at which a new token must expire, if the registry limits their lifetime.
+    pub latest_expiry_ms: Option<u64>,
     /// ID of the token that a form on this page creates. Sending the form again cannot create another one.
     pub next: &'a TokenId,
     pub outcome: TokenOutcome<'a>,
@@ -89,7 +92,7 @@ impl AccountPage<'_> {
                     section.card #tokens {
                         h2 { "Tokens" }
                         @if let Some(token) = self.revoked() { (notice(&html! { "The token “" (token.name) "” is revoked." }, None)) }
-                        (token_list(self.account, SeenBy::Owner(self.held_token()), self.tokens_sleep_at_ms, frame.now_ms))
+                        (token_list(self.account, self.token_uses, SeenBy::Owner(self.held_token()), self.tokens_sleep_at_ms, frame.now_ms))
                     }
                     @if may_have_sessions(self, frame.now_ms) {
                         section.card #sessions {
@@ -231,6 +234,7 @@ mod tests {
     use super::*;
     use crate::samples;
 
+    static NO_USES: TokenUses = TokenUses::UNKNOWN;
     const FRAME: Frame<'static> = Frame::EXAMPLE;
 
     fn token(name: &str, scopes: &[Scope]) -> Token {
@@ -283,6 +287,8 @@ mod tests {
             wanted: None,
             lacks_groups: false,
             tokens_sleep_at_ms: None,
+            token_uses: &NO_USES,
+            latest_expiry_ms: None,
             next: &NEXT,
             outcome: TokenOutcome::None,
             ended: "",
@@ -345,7 +351,8 @@ mod tests {
         let still_valid = html(tokens[0].id.as_str());
         assert!(!still_valid.contains("is revoked."));
         assert!(still_valid.contains("You cannot undo this."));
-        let others = token_list(&account, SeenBy::Administrator, None, FRAME.now_ms).into_string();
+        let others =
+            token_list(&account, &NO_USES, SeenBy::Administrator, None, FRAME.now_ms).into_string();
         assert!(others.contains(r#"name="change" value="revoke""#) && !others.contains("/me/"));
     }
 

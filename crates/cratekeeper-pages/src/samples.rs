@@ -25,6 +25,7 @@ pub(crate) fn account(login: &str, role: Role, tokens: &[Token]) -> Account {
         signed_in_at_ms: None,
         sessions_ended_at: 0,
         sessions_ended_at_ms: 0,
+        demoted_at_ms: None,
     }
 }
 

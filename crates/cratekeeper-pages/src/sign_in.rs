@@ -19,6 +19,8 @@ pub struct SignInPage<'a> {
     pub next: &'a str,
     /// True if visitors can also sign in without a token.
     pub with_provider: bool,
+    /// True if only tokens for emergencies can sign in.
+    pub refuses_tokens: bool,
     pub setup: &'a Setup,
 }
 
@@ -62,8 +64,16 @@ impl SignInPage<'_> {
                     @if self.with_provider {
                         p { a.button.main href={ "/login?to=" (encode_value(self.next)) } { "Sign in with your company account" } }
                         (first_sign_in(self.next))
-                        h2 { "Sign in with a token" }
-                        (sign_in_form(self.next))
+                        @if self.refuses_tokens {
+                            details {
+                                summary { "Emergency access" }
+                                p { "Administrators can sign in with the first admin token, or a recovered one." }
+                                (sign_in_form(self.next))
+                            }
+                        } @else {
+                            h2 { "Sign in with a token" }
+                            (sign_in_form(self.next))
+                        }
                     } @else {
                         (sign_in_form(self.next))
                         (without_token(frame))
@@ -212,7 +222,13 @@ mod tests {
 
     fn sign_in_page() -> SignInPage<'static> {
         static SETUP: LazyLock<Setup> = LazyLock::new(Setup::default);
-        SignInPage { message: None, next: "/me", with_provider: false, setup: &SETUP }
+        SignInPage {
+            message: None,
+            next: "/me",
+            with_provider: false,
+            refuses_tokens: false,
+            setup: &SETUP,
+        }
     }
 
     #[test]

@@ -29,8 +29,11 @@ pub(crate) const SBOM_RECORDS: &str = "sbom";
 pub(crate) const SUSPECT_RECORDS: &str = "corrupt";
 /// The same for the logs of failed documentation builds.
 pub(crate) const DOCS_FAILURE_RECORDS: &str = "docs-failures";
+/// The same for the days on which tokens were last used.
+pub(crate) const TOKEN_USE_RECORDS: &str = "token-uses";
 /// All directories with records.
-pub(crate) const RECORDS: [&str; 12] = [
+pub(crate) const RECORDS: [&str; 13] = [
+    TOKEN_USE_RECORDS,
     DOCS_FAILURE_RECORDS,
     SUSPECT_RECORDS,
     SBOM_RECORDS,

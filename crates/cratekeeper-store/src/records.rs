@@ -6,7 +6,7 @@ use cratekeeper_domain::{Ecosystem, Format, UpstreamName};
 use crate::layout::{
     DOCS_FAILURE_RECORDS, DOWNLOAD_RECORDS, DOWNLOADER_RECORDS, MIRROR_RECORDS, NODE_RECORDS,
     PUBLIC_RECORDS, REFUSAL_RECORDS, REQUIREMENT_RECORDS, SAVED_EVENTS, SBOM_RECORDS,
-    SUSPECT_RECORDS, SWEEP_RECORDS, WEBHOOK_RECORDS,
+    SUSPECT_RECORDS, SWEEP_RECORDS, TOKEN_USE_RECORDS, WEBHOOK_RECORDS,
 };
 use crate::record_store::{Place, RecordStore};
 use crate::store::Store;
@@ -50,6 +50,11 @@ impl Store {
     /// Returns the records about the versions that the policy has refused, one for each node.
     pub fn refusal_records(&self) -> RecordStore {
         self.records(REFUSAL_RECORDS)
+    }
+
+    /// Returns the records about the last uses of tokens.
+    pub fn token_use_records(&self) -> RecordStore {
+        self.records(TOKEN_USE_RECORDS)
     }
 
     /// Returns the records with what the versions of file packages need, one for each package. They only save time, and may be lost.

@@ -65,8 +65,8 @@ async fn exchange(visit: &Visit, form: Form) -> Result<Response, ApiError> {
             Role::Publisher => all_packages(&visit.app)?,
             Role::Admin | Role::Reader => Vec::new(),
         },
-        // Without a sign-in provider, this is the only key to the account.
-        expires_at_ms: None,
+        // Without a sign-in provider, this is the only key to the account, so it lasts as long as possible.
+        expires_at_ms: visit.app.settings.domain.sign_in.latest_expiry_ms(visit.now_ms()),
     };
     let command = AccountCommand::IssueToken(token.clone());
     invited.execute(command).await?;
@@ -99,23 +99,31 @@ fn id_of(TokenHash(hash): &TokenHash) -> TokenId {
     TokenId::from_random([a, b, c, d, e, f, g, h])
 }
 
-/// Shows the token, and signs the visitor in with it.
+/// Shows the token, and signs the visitor in with it if that is allowed.
 async fn welcome(
     visit: &Visit,
     invited: &Caller,
     token: &IssueToken,
     text: &TokenText,
 ) -> Result<Response, ApiError> {
-    let account = &invited.account;
+    let (account, settings) = (&invited.account, &visit.app.settings);
+    let signs_in = !settings.domain.sign_in.refuses_tokens;
     let page = SetupPage {
         setup: &setup::with_new_token(visit, account, token).await,
-        new_token: Some(NewToken { text, is_first: true, back: None }),
+        new_token: Some(NewToken {
+            text,
+            signs_in,
+            expires_at_ms: token.expires_at_ms,
+            back: None,
+        }),
     };
     let visitor = Visitor { login: &account.login, admin: account.role == Role::Admin };
-    let frame = Frame { visitor: Some(visitor), ..visit.frame() };
+    let frame = Frame { visitor: signs_in.then_some(visitor), ..visit.frame() };
+
     let mut response = visit.answer_with_secret(page.render(&frame));
-    let settings = &visit.app.settings;
-    cookies::sign_in(response.headers_mut(), settings, text, TOKEN_SECONDS)?;
+    if signs_in {
+        cookies::sign_in(response.headers_mut(), settings, text, TOKEN_SECONDS)?;
+    }
     Ok(response)
 }
 

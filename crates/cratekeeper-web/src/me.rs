@@ -38,15 +38,19 @@ pub(crate) async fn me(
     let (mut parts, _body) = request.into_parts();
     if !wants_json(&parts.headers) {
         let visit = AnyVisit::from_request_parts(&mut parts, &pages).await;
-        return Ok(visit.map_or_else(|refusal| refusal, |AnyVisit(visit)| page(&visit)));
+        return Ok(match visit {
+            Ok(AnyVisit(visit)) => page(&visit).await,
+            Err(refusal) => refusal,
+        });
     }
     let caller = Caller::from_request_parts(&mut parts, app).await?;
     caller.authenticate()?;
     let account = &caller.account;
     let token = caller.token().and_then(|token| account.tokens.get(token));
+    let uses = app.authentication.token_uses.today(app.cluster.time_ms());
     let me = Me {
         account: accounts::to_api(app, account),
-        token: token.map(|token| tokens::to_api(app, account, token)),
+        token: token.map(|token| tokens::to_api(app, account, token, &uses)),
     };
     Ok(Json(me).into_response())
 }
@@ -58,29 +62,30 @@ fn wants_json(headers: &HeaderMap) -> bool {
 }
 
 /// Visitors who are signed out get the sign-in form and links to the set-up, even if only accounts may read the registry.
-fn page(visit: &Visit) -> Response {
+async fn page(visit: &Visit) -> Response {
     if visit.operator().is_err() {
         return show_form(visit, "/me");
     }
-    visit.answer(own_page(visit, TokenOutcome::None))
+    visit.answer(own_page(visit, TokenOutcome::None).await)
 }
 
-pub(super) fn own_page(visit: &Visit, outcome: TokenOutcome<'_>) -> Result<String, ApiError> {
+pub(super) async fn own_page(visit: &Visit, outcome: TokenOutcome<'_>) -> Result<String, ApiError> {
     let caller = visit.caller()?;
     let held = caller.authenticate()?;
     let account = &caller.account;
-    Ok(account_page(visit, caller, account, held, outcome))
+    Ok(account_page(visit, caller, account, held, outcome).await)
 }
 
 /// Renders the page of the visitor's account. `account` can be newer than that of `caller`. `held` is what the token or session of the
 /// visitor allows.
-pub(super) fn account_page(
+pub(super) async fn account_page(
     visit: &Visit,
     caller: &Caller,
     account: &Account,
     held: Grant<'_>,
     outcome: TokenOutcome<'_>,
 ) -> String {
+    let uses = visit.app.authentication.token_uses.all(visit.now_ms()).await;
     let (app, access) = (&visit.app, visit.app.cluster.access());
     let teams: Vec<&TeamName> = access.teams_of(account).collect();
     let a_day_ago = visit.now_ms().saturating_sub(DAY_MS);
@@ -103,6 +108,8 @@ pub(super) fn account_page(
         wanted: wanted.filter(|format| formats.contains(format)),
         lacks_groups: visit.lacks_groups,
         tokens_sleep_at_ms: account.tokens_sleep_at_ms(&app.settings.domain.sign_in),
+        token_uses: &uses,
+        latest_expiry_ms: app.settings.domain.sign_in.latest_expiry_ms(visit.now_ms()),
         next: &TokenId::from_random(random_bytes()),
         outcome,
         ended: visit.done(),

@@ -9,9 +9,9 @@ use axum::extract::Path;
 use axum::response::Response;
 use cratekeeper_domain::{
     Access, AccessCommand, Command, Format, Owner, OwnershipCommand, PackageId, Pattern, Scope,
-    TrustId,
 };
 use cratekeeper_http::api::reading_limits::check_read_access;
+use cratekeeper_http::api::trusts::distrust;
 use cratekeeper_http::error::{ApiError, see_other};
 use cratekeeper_http::request::owners::removal;
 use cratekeeper_http::response::owners::shown_name;
@@ -145,12 +145,16 @@ async fn change_settings(visit: &Visit, id: &str, form: Form) -> Result<Response
         add_pipeline(visit, &package.head.id, &form).await?;
         return report_change(visit, "trust");
     }
+    if form.text("change") == "distrust" {
+        distrust(&visit.app, visitor, form.text("trust")).await?;
+        return report_change(visit, "distrust");
+    }
     let id = PackageId::parse(id)?;
     let command = command(visit, &id, &form)?;
     visitor.execute(command).await?;
     match form.text("change") {
         "remove-owner" => {}
-        removal @ ("distrust" | "open") => return report_change(visit, removal),
+        "open" => return report_change(visit, "open"),
         _ => return same_page(visit),
     }
     match Managed::load(visit, id.as_str()).await {
@@ -173,10 +177,6 @@ fn command(visit: &Visit, id: &PackageId, form: &Form) -> Result<Command, ApiErr
         "require-pipelines" => {
             let on = form.text("on") == "true";
             OwnershipCommand::RequireJobs(on).of(id.clone())
-        }
-        "distrust" => {
-            let trust = TrustId::parse(form.text("trust"))?;
-            AccessCommand::DistrustJobs { trust }.into()
         }
         "limit" => {
             check_read_access(app)?;

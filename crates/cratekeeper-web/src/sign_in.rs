@@ -87,7 +87,11 @@ pub(crate) async fn login_with_token(AnyVisit(visit): AnyVisit, body: Body) -> R
 /// Stores the token from the form in the cookie, if it is valid.
 async fn keep_token(visit: &Visit, form: Form) -> Result<Response, ApiError> {
     let token = TokenText::parse(pasted(form.text("token")))?;
-    Caller::with_token(&visit.app, &token).await?;
+    if !Caller::with_token(&visit.app, &token).await?.may_sign_in() {
+        return Err(ApiError::forbidden(
+            "this registry does not let you sign in with this token; sign in with your company account",
+        ));
+    }
     end_session(visit).await;
     let settings = &visit.app.settings;
     let mut response = see_other(&path_here(&settings.public_url, form.text("next")))?;

@@ -1,7 +1,6 @@
 //! `/me/tokens`: visitors create and revoke their own tokens, by the same rules as in the API. The text of a new token is not stored, so the
 //! answer to the form shows it. Each form contains the ID of its token. If the browser sends the form again, the leader therefore rejects it.
 
-use std::future::ready;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -9,7 +8,7 @@ use axum::response::Response;
 use cratekeeper_base::random_bytes;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AccountCommand, GrantSource, IssueToken, Pattern, Rejection, Scope, TokenId, TokenText,
+    AccountCommand, Grant, GrantSource, IssueToken, Pattern, Rejection, Scope, TokenId, TokenText,
 };
 use cratekeeper_http::error::{ApiError, ErrorKind, see_other};
 use cratekeeper_http::request::caller::Caller;
@@ -29,7 +28,7 @@ const COMPUTER_DAYS: &str = "90";
 pub(crate) async fn create(AnyVisit(visit): AnyVisit, body: Body) -> Response {
     let form = visit.form(body).await;
     let create = |form| create_token(&visit, form);
-    let page = |refused| ready(own_page(&visit, TokenOutcome::Refused(&refused)));
+    let page = async |refused| own_page(&visit, TokenOutcome::Refused(&refused)).await;
     visit.answer_form(form, create, page).await
 }
 
@@ -38,7 +37,7 @@ async fn create_token(visit: &Visit, form: Form) -> Result<Response, ApiError> {
     let caller = visit.caller()?;
     let held = caller.authenticate()?;
     let text = TokenText::from_random(random_bytes());
-    let expires_at_ms = expiry(form.text("days"), held.expires_at_ms, visit.now_ms())?;
+    let expires_at_ms = expiry(form.text("days"), latest_expiry(visit, held), visit.now_ms())?;
     let command = issue_token(caller, &form, &text, expires_at_ms)?;
     caller.execute(command).await.map_err(explain_repetition)?;
     // The list should contain the new token. But even if this node cannot read it now, the page must show the text.
@@ -50,7 +49,7 @@ async fn create_token(visit: &Visit, form: Form) -> Result<Response, ApiError> {
         text: &text,
         crates: form.text("crates"),
     };
-    let page = account_page(visit, caller, &account, held, outcome);
+    let page = account_page(visit, caller, &account, held, outcome).await;
     Ok(visit.answer_with_secret(page))
 }
 
@@ -94,7 +93,12 @@ async fn create_and_explain(visit: &Visit, body: Body) -> Result<Response, ApiEr
     let back = form.texts("back").next().map(|it| path_here(public_url, it));
     let page = SetupPage {
         setup: &steps,
-        new_token: Some(NewToken { text: &text, is_first: false, back: back.as_deref() }),
+        new_token: Some(NewToken {
+            text: &text,
+            signs_in: false,
+            expires_at_ms: token.expires_at_ms,
+            back: back.as_deref(),
+        }),
     };
     Ok(visit.answer_with_secret(page.render(&visit.frame())))
 }
@@ -127,7 +131,7 @@ fn computer_token(visit: &Visit, id: TokenId, text: &TokenText) -> Result<IssueT
         hash: text.hash(),
         scopes,
         crates,
-        expires_at_ms: expiry(COMPUTER_DAYS, held.expires_at_ms, visit.now_ms())?,
+        expires_at_ms: expiry(COMPUTER_DAYS, latest_expiry(visit, held), visit.now_ms())?,
     })
 }
 
@@ -145,16 +149,21 @@ pub(super) fn all_packages(app: &App) -> Result<Vec<Pattern>, ApiError> {
     Ok(patterns)
 }
 
-/// Returns when the new token expires: never after the visitor's token, which ends at `held_until_ms`. The leader checks this, too, except
-/// for administrators.
-fn expiry(days: &str, held_until_ms: Option<u64>, now_ms: u64) -> Result<Option<u64>, ApiError> {
+/// A new token outlives neither the visitor's token nor the maximum lifetime. The leader checks the former, too, except for administrators.
+fn latest_expiry(visit: &Visit, held: Grant<'_>) -> Option<u64> {
+    let allowed = visit.app.settings.domain.sign_in.latest_expiry_ms(visit.now_ms());
+    allowed.into_iter().chain(held.expires_at_ms).min()
+}
+
+/// Returns when the new token expires.
+fn expiry(days: &str, latest_ms: Option<u64>, now_ms: u64) -> Result<Option<u64>, ApiError> {
     let mut offered = EXPIRY_DAYS.into_iter();
     let chosen = offered.find(|offered| offered.to_string() == days);
     if chosen.is_none() && !days.is_empty() {
         return Err(ApiError::invalid("invalid expiry: choose one from the list"));
     }
     let chosen = chosen.map(|days| now_ms + days * DAY_MS);
-    Ok(chosen.into_iter().chain(held_until_ms).min())
+    Ok(chosen.into_iter().chain(latest_ms).min())
 }
 
 /// The leader rejects a second token with the same ID.

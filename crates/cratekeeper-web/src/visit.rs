@@ -279,6 +279,7 @@ impl Visit {
             message,
             next,
             with_provider: self.app.authentication.sign_in.is_some(),
+            refuses_tokens: self.app.settings.domain.sign_in.refuses_tokens,
             setup: &super::setup::of(self),
         };
         page.render(&self.frame_before(next))

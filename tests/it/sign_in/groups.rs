@@ -1,6 +1,8 @@
 //! The groups of a person decide about role and teams.
 
-use cratekeeper_tests::{Answer, Client, IdentityProvider, Package, Reply, Visitor, signing_in};
+use cratekeeper_tests::{
+    Answer, Client, Cluster, IdentityProvider, Package, Reply, Setup, Visitor, signing_in,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -37,15 +39,14 @@ async fn groups_update_roles_and_teams() {
     let (_, token) = admin.create_token("alice", &scopes).await;
     let alice = admin.with_token(&token);
     publish(&alice, "1.1.0").await.expect_ok("by a member");
-    // Some providers return only the first hundred groups. Those count, and the person keeps the others.
-    let mut many: Vec<String> = (0..100).map(|number| format!("group-{number}")).collect();
-    many[50] = "platform-admins".to_owned();
-    choose(&provider, Some(json!(many)));
+    // Entra ID replaces long lists by a reference.
+    let overage =
+        json!({"sub": "1", "preferred_username": "alice", "_claim_names": {"groups": "src1"}});
+    provider.set_person(&overage);
     assert_signed_in(&phone.sign_in().await);
     let page = phone.get("/me").await.text();
     assert!(page.contains(LACKS_GROUPS), "{page}");
     publish(&alice, "1.3.0").await.expect_ok("by a member still");
-    assert_eq!(role(&admin).await, "admin");
 
     choose(&provider, Some(json!(["platform-admins"])));
     assert_signed_in(&phone.sign_in().await);
@@ -69,13 +70,19 @@ async fn groups_update_roles_and_teams() {
 #[tokio::test(flavor = "multi_thread")]
 async fn leaving_the_last_group_ends_its_rights_but_an_outage_does_not() {
     let provider = IdentityProvider::start().await;
-    let setup = signing_in(1, &provider).set("sign_in.admin_groups", vec!["platform-admins"]);
-    let cluster = setup.start().await;
+    last_group_ends_its_rights(&with_admin_group(&provider).start().await, &provider).await;
+}
+
+pub(crate) fn with_admin_group(provider: &IdentityProvider) -> Setup {
+    signing_in(1, provider).set("sign_in.admin_groups", vec!["platform-admins"])
+}
+
+pub(crate) async fn last_group_ends_its_rights(cluster: &Cluster, provider: &IdentityProvider) {
     let (admin, browser) = (cluster.admin(), Visitor::new(&cluster.public_url));
-    choose(&provider, Some(json!(["platform-admins"])));
+    choose(provider, Some(json!(["platform-admins"])));
     assert_signed_in(&browser.sign_in().await);
 
-    choose(&provider, None);
+    choose(provider, None);
     provider.reply("/userinfo", Reply::status(503));
     let before = admin.sequence().await;
     let refused = browser.sign_in().await;

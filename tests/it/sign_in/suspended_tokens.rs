@@ -57,7 +57,7 @@ async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
     }
     for (login, state) in [("alice", "suspended"), ("ci", "active")] {
         let tokens = cluster.cli(&["token", "list", login]).ok().await;
-        assert!(tokens.trim_end().ends_with(state), "{tokens}");
+        assert!(tokens.contains(state), "{tokens}");
     }
     // She may have left the company.
     assert!(!is_told_to_ask_alice(&colleague).await);

@@ -1,6 +1,6 @@
 //! Pipelines give former employees and owners no access, and weak tokens cannot remove them.
 
-use cratekeeper_tests::{IdentityProvider, Package, Visitor, gitlab_job};
+use cratekeeper_tests::{Cluster, IdentityProvider, Package, Setup, Visitor, gitlab_job};
 use serde_json::{Value, json};
 
 use super::{accepting, assert_refused};
@@ -10,17 +10,31 @@ fn pipeline(project: &str, scopes: &[&str], krate: &str) -> Value {
         "claims": {"project_path": project}, "scopes": scopes, "crates": [krate]})
 }
 
+pub(crate) fn closed_with_gitlab(gitlab: &IdentityProvider) -> Setup {
+    accepting(1, "gitlab", gitlab).set("registry.read_access", "authenticated")
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn only_repositories_of_the_company_outlive_their_creator() {
     let gitlab = IdentityProvider::start().await;
-    let required = vec!["project_path=tools/*|Acme/*"];
-    let setup = accepting(1, "gitlab", &gitlab).set("issuer.gitlab.required_claims", required);
-    let cluster = setup.set("registry.read_access", "authenticated").start().await;
+    personal_repositories_are_refused(closed_with_gitlab(&gitlab).start().await, &gitlab).await;
+}
+
+pub(crate) async fn personal_repositories_are_refused(
+    mut cluster: Cluster,
+    gitlab: &IdentityProvider,
+) {
     let admin = cluster.admin();
     admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
     let bob = admin.publisher("bob").await;
     let personal = bob.trust(pipeline("bob/notes", &["read"], "notes")).await;
     let of_team = bob.trust(pipeline("acme/shop", &["read"], "shop")).await;
+
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].set("issuer.gitlab.required_claims", vec!["namespace_path=tools/*|Acme"]);
+    cluster.nodes[0].start_and_wait().await;
+    let another = bob.post("/api/v1/trusts", &pipeline("bob/other", &["read"], "notes")).await;
+    bob.trust(pipeline("acme/other", &["read"], "shop")).await;
 
     let printed = cluster.cli("account disable bob").succeeds().await.stderr;
     let visitor = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
@@ -31,18 +45,21 @@ async fn only_repositories_of_the_company_outlive_their_creator() {
     }
 
     let download = async |project: &str| {
-        let token = gitlab.job_token(gitlab_job(&gitlab, project), &cluster.public_url);
+        let token = gitlab.job_token(gitlab_job(gitlab, project), &cluster.public_url);
         admin.with_token(&token).download("anvils", "1.0.0").await
     };
     download("acme/shop").await.expect_ok("the pipeline of a team");
     assert_refused(&download("bob/notes").await, 401, "`required_claims` do not allow");
+    assert_refused(&another, 400, "accepts only jobs with the claim `namespace_path=tools/*|Acme`");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_former_owner_cannot_widen_the_pipeline_of_a_team() {
     let gitlab = IdentityProvider::start().await;
-    let setup = accepting(1, "gitlab", &gitlab).set("registry.read_access", "authenticated");
-    let cluster = setup.start().await;
+    former_owners_change_no_pipeline(&closed_with_gitlab(&gitlab).start().await).await;
+}
+
+pub(crate) async fn former_owners_change_no_pipeline(cluster: &Cluster) {
     let admin = cluster.admin();
     let (alice, carol) = (admin.publisher("alice").await, admin.publisher("carol").await);
     alice.publish(&Package::new("secret-keys", "1.0.0")).await.expect_ok("a crate");
@@ -75,15 +92,16 @@ async fn a_former_owner_cannot_widen_the_pipeline_of_a_team() {
     assert_denied(pipeline("acme/keys", &["read"], "other")).await;
     assert_eq!(alice.trust(protected(&publishes, "other")).await, id);
 
-    alice.delete(&format!("/api/v1/trusts/{id}")).await.expect_ok("a removal");
+    let path = format!("/api/v1/trusts/{id}");
+    assert_refused(&alice.delete(&path).await, 403, "you no longer own its packages");
+    admin.delete(&path).await.expect_ok("a removal");
     assert_denied(protected(&publishes, "secret-keys")).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_former_member_gets_no_new_crates_of_the_teams_pipeline() {
     let gitlab = IdentityProvider::start().await;
-    let setup = accepting(1, "gitlab", &gitlab).set("registry.read_access", "authenticated");
-    let cluster = setup.start().await;
+    let cluster = closed_with_gitlab(&gitlab).start().await;
     let admin = cluster.admin();
     let alice = admin.publisher("alice").await;
     for command in
@@ -133,4 +151,37 @@ async fn a_pull_secret_ends_no_stronger_credential_of_its_account() {
     for path in [narrower, own] {
         pull.delete(&path).await.expect_ok(&path);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_former_administrator_keeps_no_pipeline_for_the_policy() {
+    let gitlab = IdentityProvider::start().await;
+    let cluster = accepting(1, "gitlab", &gitlab).start().await;
+    let admin = cluster.admin();
+    admin.create_account("dana", "admin").await;
+    let (_, token) = admin.create_token("dana", &json!({"name": "all", "scopes": ["admin"]})).await;
+    let dana = admin.with_token(&token);
+    let (id, _) =
+        dana.create_token("dana", &json!({"name": "rules", "scopes": ["read", "policy"]})).await;
+    let mut jobs = Vec::new();
+    for (login, project) in [("dana", "dana/rules"), ("rules", "acme/rules")] {
+        let claims = json!({"project_path": project});
+        dana.trust(
+            json!({"login": login, "issuer": "gitlab", "claims": claims, "scopes": ["policy"]}),
+        )
+        .await;
+        let job =
+            admin.with_token(&gitlab.job_token(gitlab_job(&gitlab, project), &cluster.public_url));
+        job.get("/api/v1/policy").await.expect_ok(project);
+        jobs.push(job);
+    }
+
+    cluster.cli("account role dana publisher").ok().await;
+    assert_refused(
+        &jobs[0].get("/api/v1/policy").await,
+        403,
+        "could only grant as an administrator",
+    );
+    jobs[1].get("/api/v1/policy").await.expect_ok("the pipeline of the company");
+    assert_eq!(admin.get(&format!("/api/v1/tokens/{id}")).await.json()["scopes"], json!(["read"]));
 }

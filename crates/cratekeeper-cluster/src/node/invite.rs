@@ -22,7 +22,7 @@ impl Node {
         deadline: Instant,
     ) -> Result<u64, MembershipError> {
         let member = self.member().ok_or(MembershipError::NoLeader)?;
-        if !self.options.expects_peers {
+        if !self.has_peer_port {
             return Err(MembershipError::Refused(PORT_IS_CLOSED.to_owned()));
         }
 

@@ -64,7 +64,7 @@ async fn bind(listen: Option<SocketAddr>) -> Result<Option<BoundPeer>, StartErro
 }
 
 impl Node {
-    pub(crate) async fn start(mut options: NodeOptions) -> Result<Arc<Node>, StartError> {
+    pub(crate) async fn start(options: NodeOptions) -> Result<Arc<Node>, StartError> {
         let thread =
             RaftThread::start().map_err(|error| storage("start the Raft runtime", error))?;
         let file = open_volume(&options.data_dir)?;
@@ -90,9 +90,8 @@ impl Node {
             .await
             .map_err(|error| storage("start the peer service", io::Error::other(error)))?;
         let bound = bound?;
-        options.expects_peers = bound.is_some();
 
-        let node = Node::new(options, file, Stores { log, state }, dialer, thread);
+        let node = Node::new(options, file, Stores { log, state }, dialer, thread, bound.is_some());
         let host = node.host.clone();
         if let Some(tls) = &tls {
             node.watch_certificates(tls.clone());
@@ -129,6 +128,7 @@ impl Node {
         stores: Stores,
         dialer: Dialer,
         thread: RaftThread,
+        has_peer_port: bool,
     ) -> Arc<Node> {
         let reports = watch::Sender::new(AppliedReport::default());
         let stopping = CancellationToken::new();
@@ -163,6 +163,7 @@ impl Node {
             log: Mutex::new(Some(stores.log)),
             member: OnceLock::new(),
             host,
+            has_peer_port,
             dialer,
             reports,
             lanes: Default::default(),

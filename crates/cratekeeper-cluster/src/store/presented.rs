@@ -89,6 +89,7 @@ mod tests {
             signed_in_at_ms: None,
             sessions_ended_at: 0,
             sessions_ended_at_ms: 0,
+            demoted_at_ms: None,
         };
         PresentedCredential {
             account: account.into(),

@@ -15,6 +15,20 @@ pub fn has_claim(claims: &Claims, name: &str, expected: &str) -> bool {
     claims.get(name).is_some_and(|found| alternatives.any(|it| claim.matches(it.trim(), found)))
 }
 
+/// Returns whether no job of a pipeline with these claims can have the claim `name` with one of the alternatives in `expected`.
+pub fn excludes_claim(trusted: &Claims, name: &str, expected: &str) -> bool {
+    let parent_of = |child: &str| Some(trusted.get(child)?.rsplit_once('/')?.0);
+    let value = trusted.get(name).map(String::as_str).or_else(|| match name {
+        "repository_owner" => parent_of("repository"),
+        // A pattern also matches subgroups.
+        "namespace_path" if trusted.get("project_path")?.ends_with('*') => None,
+        "namespace_path" => parent_of("project_path"),
+        _ => None,
+    });
+    let (claim, mut alternatives) = (Claim::new(name, trusted), expected.split('|'));
+    value.is_some_and(|value| !alternatives.any(|it| claim.overlap(it.trim(), value)))
+}
+
 /// How to compare the values of one claim.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Claim<'a> {

@@ -119,6 +119,11 @@ impl Scope {
         matches!(self, Scope::Policy | Scope::Docs | Scope::Sbom | Scope::ReadMatching)
     }
 
+    /// Returns whether people can grant this scope without being administrators.
+    pub(crate) fn is_for_people(self) -> bool {
+        Scope::OF_PEOPLE.contains(&self) || self == Scope::ReadMatching
+    }
+
     /// Returns the scopes of a new token. If it can only read, its patterns would be useless unless they limited that. Other tokens read
     /// everything, because publishers of a package need its dependencies.
     pub fn of_new_token(mut scopes: Vec<Scope>, patterns: &[Pattern]) -> Vec<Scope> {

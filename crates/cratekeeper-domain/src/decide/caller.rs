@@ -110,8 +110,7 @@ impl<'a> Caller<'a> {
         let usable: Vec<Scope> =
             scopes.iter().copied().filter(|it| self.account.role.allows(*it)).collect();
         let all_crates = [Pattern::all_crates()];
-        let covers = held.covers(if crates.is_empty() { &all_crates } else { crates })
-            || (held.has(Scope::Read) && Scope::only_read(&usable));
+        let covers = held.covers_for(&usable, if crates.is_empty() { &all_crates } else { crates });
         if covers && usable.iter().all(|scope| held.has(*scope)) {
             return Ok(());
         }

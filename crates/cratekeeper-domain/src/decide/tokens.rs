@@ -8,7 +8,7 @@ use super::{Caller, Decision};
 use crate::access::{GrantSource, Role, Scope};
 use crate::command::IssueToken;
 use crate::event::AccountEvent;
-use crate::limits::{CRATE_PATTERNS_MAX, TOKEN_NAME_CHARS_MAX, TOKENS_MAX, is_line};
+use crate::limits::{CRATE_PATTERNS_MAX, DAY_MS, TOKEN_NAME_CHARS_MAX, TOKENS_MAX, is_line};
 use crate::name::{Login, Pattern, TokenId};
 use crate::rejection::{Rejection, conflict, forbidden, invalid, missing};
 use crate::state::{Account, Token, View};
@@ -20,12 +20,14 @@ pub(super) fn issue(
     view: &View,
 ) -> Decision<AccountEvent> {
     if let Some(invitation) = caller.invitation {
-        return invitations::accept(issue, invitation, caller);
+        return invitations::accept(&limit_lifetime(issue, caller)?, invitation, caller);
     }
     // Nodes of release 0.2.0 also forward tokens that have no scopes by mistake. Most of those never expire.
     if issue.scopes.is_empty() && issue.expires_at_ms.is_some() {
         return invitations::invite(issue, caller, view);
     }
+
+    let issue = &limit_lifetime(issue, caller)?;
     let login = &issue.login;
     let mut scopes = issue.scopes.clone();
     scopes.sort();
@@ -51,6 +53,22 @@ pub(super) fn issue(
     validate_expiry(issue.expires_at_ms, caller.now_ms)?;
     refuse_too_many(account, caller.now_ms)?;
     Ok(vec![issued(issue, scopes)])
+}
+
+/// Gives the maximum lifetime to a token without an expiry. So does a slightly later expiry, because the client has used its own clock.
+fn limit_lifetime(issue: &IssueToken, caller: &Caller<'_>) -> Result<IssueToken, Rejection> {
+    let Some(latest) = caller.settings.sign_in.latest_expiry_ms(caller.now_ms) else {
+        return Ok(issue.clone());
+    };
+    let wanted = issue.expires_at_ms.unwrap_or(latest);
+    if wanted > latest + DAY_MS {
+        return invalid(format!(
+            "tokens of this registry can be valid for at most {} days; choose an expiry up to {}",
+            (latest - caller.now_ms) / DAY_MS,
+            Timestamp(latest).day(),
+        ));
+    }
+    Ok(IssueToken { expires_at_ms: Some(wanted.min(latest)), ..issue.clone() })
 }
 
 /// Issues one more token to an enabled administrator, for when all others are lost. The node requests this for an operator who can
@@ -128,8 +146,7 @@ fn refuse_more_than_held(
             "your {source} does not have the scope `{scope}`, so it cannot issue a token that has it; ask an administrator"
         ));
     }
-    // Someone who can read everything may let others read it, too, whatever the patterns allow to change.
-    let covers = held.covers(crates) || held.has(Scope::Read) && Scope::only_read(scopes);
+    let covers = held.covers_for(scopes, crates);
     if !covers && held.crates.is_empty() {
         let advice = if caller.settings.sign_in.has_provider {
             "sign in with the sign-in provider to create one, or ask an administrator"

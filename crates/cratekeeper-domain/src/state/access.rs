@@ -15,7 +15,7 @@ use crate::access::{Claims, Grant, GrantSource, Namespace, Role, Scope, TrustedP
 use crate::event::{AccessEvent, RecordedEvent};
 use crate::format::Format;
 use crate::name::{Login, Owner, PackageId, TeamName, TrustId};
-use crate::rejection::{Rejection, unauthenticated};
+use crate::rejection::{Rejection, forbidden, unauthenticated};
 use crate::state::access::reading_limits::{ReadingLimit, ReadingLimits};
 use crate::state::access::team::Team;
 use crate::state::account::Account;
@@ -244,21 +244,32 @@ impl Access {
         })
     }
 
-    /// Returns what the jobs of a trusted pipeline may do until `expires_at_ms`. `role` is that of their account.
+    /// Returns what the jobs of a trusted pipeline may do until `expires_at_ms`. They act as `account`.
     pub(crate) fn grant(
         &self,
         trust: &TrustId,
-        role: Role,
+        account: &Account,
         expires_at_ms: u64,
     ) -> Result<Grant<'_>, Rejection> {
-        let Some(TrustedJobs { trust, .. }) = self.trusts.get(trust) else {
+        let Some(TrustedJobs { trust, by, since_ms, .. }) = self.trusts.get(trust) else {
             return unauthenticated(format!(
                 "the trusted pipeline `{trust}` of this job was removed; ask an owner of the crate to trust it again"
             ));
         };
+
+        let scopes = account.role.limit(&trust.scopes);
+        let is_of_former_administrator = account.role != Role::Admin
+            && account.demoted_at_ms.is_some_and(|at| *since_ms <= at)
+            && by.as_ref() == Some(&account.login);
+        if is_of_former_administrator && !scopes.iter().all(|it| it.is_for_people()) {
+            return forbidden(format!(
+                "the trusted pipeline `{}` has scopes that `{}` could only grant as an administrator; ask an administrator to replace it",
+                trust.id, account.login,
+            ));
+        }
         Ok(Grant {
             source: GrantSource::TrustedPipeline(&trust.id),
-            scopes: role.limit(&trust.scopes),
+            scopes,
             crates: &trust.crates,
             expires_at_ms: Some(expires_at_ms),
         })

@@ -37,6 +37,8 @@ pub struct Account {
     pub sessions_ended_at: u64,
     /// Time of that event.
     pub sessions_ended_at_ms: u64,
+    /// When the account last lost the role `admin`.
+    pub demoted_at_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,7 +66,7 @@ impl Token {
 
     /// Returns the scopes that count if its account has this role. A former administrator must not keep those that only administrators can
     /// grant. `admin` includes them.
-    pub(crate) fn scopes_with(&self, role: Role) -> &[Scope] {
+    pub fn scopes_with(&self, role: Role) -> &[Scope] {
         match &self.scopes_after_demotion {
             Some(kept) if role != Role::Admin && !self.scopes.contains(&Scope::Admin) => kept,
             _ => role.limit(&self.scopes),
@@ -105,6 +107,7 @@ impl Account {
                 signed_in_at_ms: None,
                 sessions_ended_at: 0,
                 sessions_ended_at_ms: 0,
+                demoted_at_ms: None,
             });
         } else if let Some(account) = account {
             account.fold_later(event, recorded);
@@ -122,9 +125,6 @@ impl Account {
             AccountEvent::AccountEnabled => self.disabled = false,
             AccountEvent::TokenIssued { token, name, hash, scopes, crates, expires_at_ms } => {
                 let is_by_self = recorded.actor.login.as_ref() == Some(&self.login);
-                let is_for_people = |scope: &Scope| {
-                    Scope::OF_PEOPLE.contains(scope) || *scope == Scope::ReadMatching
-                };
                 let issued = Token {
                     id: token.clone(),
                     name: name.clone(),
@@ -136,7 +136,7 @@ impl Account {
                     revoked: false,
                     for_emergencies: recorded.actor.login.is_none(),
                     scopes_after_demotion: (is_by_self && self.role == Role::Admin)
-                        .then(|| scopes.iter().copied().filter(is_for_people).collect()),
+                        .then(|| scopes.iter().copied().filter(|it| it.is_for_people()).collect()),
                 };
                 self.tokens.insert(token.clone(), issued);
             }
@@ -163,7 +163,12 @@ impl Account {
             AccountEvent::RoleChanged { role } => self.own_role = *role,
             AccountEvent::SessionsEnded => self.end_sessions(recorded),
         }
-        self.role = self.group_role.map_or(self.own_role, |role| role.max(self.own_role));
+
+        let role = self.group_role.map_or(self.own_role, |role| role.max(self.own_role));
+        if self.role == Role::Admin && role != Role::Admin {
+            self.demoted_at_ms = Some(recorded.time_ms);
+        }
+        self.role = role;
     }
 
     fn end_sessions(&mut self, recorded: &RecordedEvent) {

@@ -43,7 +43,7 @@ impl Credential {
                     );
                 }
                 account.must_accept_jobs(rules, now_ms)?;
-                access.grant(trust, account.role, *expires_at_ms)
+                access.grant(trust, account, *expires_at_ms)
             }
         }
     }

@@ -79,7 +79,7 @@ impl Session {
             }),
             Some(job) => {
                 account.must_accept_jobs(rules, now_ms)?;
-                access.grant(&job.trust, account.role, self.expires_at_ms)
+                access.grant(&job.trust, account, self.expires_at_ms)
             }
         }
     }

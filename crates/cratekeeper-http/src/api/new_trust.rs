@@ -1,7 +1,7 @@
 //! Trusts pipelines. One that is already trusted keeps its ID and its account, and gets further packages and scopes.
 
 mod extended;
-mod gained;
+mod former_owners;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,7 +14,8 @@ use cratekeeper_domain::{
 };
 use cratekeeper_services::app::App;
 use extended::{extended, lacking, packages_of_both};
-use gained::must_hold_gained_rights;
+use former_owners::must_hold_gained_rights;
+pub(crate) use former_owners::must_own_some_package;
 use tokio::time::Instant;
 
 use crate::error::ApiError;
@@ -29,6 +30,8 @@ pub async fn trust_jobs(
     caller: &Caller,
     wanted: TrustedPipeline,
 ) -> Result<CreatedTrust, ApiError> {
+    app.authentication.issuers.must_admit(&wanted)?;
+
     // If there were two trusted pipelines for the same jobs, both would match equally well, and none would apply. So the first one gets the
     // additional crates and scopes.
     let access = app.cluster.access();

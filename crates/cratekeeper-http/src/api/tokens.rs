@@ -8,8 +8,8 @@ use axum::extract::{Path, State};
 use cratekeeper_api::{self as api, Acknowledgment, IssuedToken, NewToken, TokenList};
 use cratekeeper_base::random_bytes;
 use cratekeeper_domain::{
-    Account, AccountCommand, IssueToken, Login, Pattern, Scope, Timestamp, Token, TokenId,
-    TokenText,
+    Account, AccountCommand, IssueToken, LastUse, Login, Pattern, Scope, Timestamp, Token, TokenId,
+    TokenText, TokenUses,
 };
 use cratekeeper_services::app::App;
 use tokio::time::Instant;
@@ -24,17 +24,25 @@ use crate::schema::LoginPath;
 const TOKEN_LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns a token as the API shows it, without its secret.
-pub fn to_api(app: &App, account: &Account, token: &Token) -> api::Token {
+pub fn to_api(app: &App, account: &Account, token: &Token, uses: &TokenUses) -> api::Token {
+    let (last_used_on, unused_since) = match uses.last_use(&token.id, token.created_at_ms) {
+        LastUse::On(day) => (Some(day), None),
+        LastUse::Never => (None, Some(Timestamp(token.created_at_ms))),
+        LastUse::NotSince(day) => (None, Some(day.start())),
+        LastUse::Unknown => (None, None),
+    };
     api::Token {
         id: token.id.as_str().to_owned(),
         name: token.name.clone(),
         login: account.login.to_string(),
-        scopes: token.scopes.iter().map(ToString::to_string).collect(),
+        scopes: token.scopes_with(account.role).iter().map(ToString::to_string).collect(),
         crates: token.crates.iter().map(ToString::to_string).collect(),
         created_at: Timestamp(token.created_at_ms),
         expires_at: token.expires_at_ms.map(Timestamp),
         revoked: token.revoked,
         suspended: account.is_suspended(token, &app.settings.domain.sign_in, app.cluster.time_ms()),
+        last_used_on,
+        unused_since,
     }
 }
 
@@ -60,8 +68,9 @@ pub async fn list(
     let login = Login::parse(&login)?;
     may_manage(&caller, &login)?;
     let account = account(&app, &login)?;
-    let tokens = account.tokens.values();
-    Ok(Json(TokenList { tokens: tokens.map(|token| to_api(&app, &account, token)).collect() }))
+    let uses = app.authentication.token_uses.all(app.cluster.time_ms()).await;
+    let tokens = account.tokens.values().map(|token| to_api(&app, &account, token, &uses));
+    Ok(Json(TokenList { tokens: tokens.collect() }))
 }
 
 /// Issue a token.
@@ -81,6 +90,7 @@ pub async fn list(
     security(("token" = [])),
 )]
 pub(crate) async fn issue(
+    State(app): State<Arc<App>>,
     caller: Caller,
     Path(LoginPath { login }): Path<LoginPath>,
     body: IncomingBody,
@@ -92,6 +102,10 @@ pub(crate) async fn issue(
     let patterns = new.crates.iter().map(|pattern| Pattern::parse(pattern));
     let crates = patterns.collect::<Result<Vec<_>, _>>()?;
 
+    let wanted = new.expires_at.as_deref().map(str::parse::<Timestamp>).transpose()?;
+    let latest = app.settings.domain.sign_in.latest_expiry_ms(app.cluster.time_ms());
+    let expires_at = wanted.into_iter().chain(latest.map(Timestamp)).min();
+
     let text = TokenText::from_random(random_bytes());
     let token = TokenId::from_random(random_bytes());
     let command = AccountCommand::IssueToken(IssueToken {
@@ -101,10 +115,14 @@ pub(crate) async fn issue(
         hash: text.hash(),
         scopes: Scope::of_new_token(scopes, &crates),
         crates,
-        expires_at_ms: new.expires_at.as_deref().map(str::parse).transpose()?.map(Timestamp::ms),
+        expires_at_ms: wanted.or(expires_at).map(Timestamp::ms),
     });
     caller.execute(command).await?;
-    Ok(Json(IssuedToken { id: token.as_str().to_owned(), token: text.as_str().to_owned() }))
+    Ok(Json(IssuedToken {
+        id: token.as_str().to_owned(),
+        token: text.as_str().to_owned(),
+        expires_at,
+    }))
 }
 
 /// Get a token.
@@ -128,7 +146,8 @@ pub async fn show(
 ) -> Result<Json<api::Token>, ApiError> {
     let (id, owner) = managed(&app, &caller, &id).await?;
     let token = owner.tokens.get(&id).ok_or_else(|| no_token(&id))?;
-    Ok(Json(to_api(&app, &owner, token)))
+    let uses = app.authentication.token_uses.all(app.cluster.time_ms()).await;
+    Ok(Json(to_api(&app, &owner, token, &uses)))
 }
 
 /// Revoke a token.

@@ -16,7 +16,7 @@ use cratekeeper_domain::{
 use cratekeeper_services::app::App;
 use http::Uri;
 
-use crate::api::new_trust::trust_jobs;
+use crate::api::new_trust::{must_own_some_package, trust_jobs};
 use crate::error::ApiError;
 use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
@@ -164,25 +164,33 @@ fn validate(app: &App, new: NewTrust) -> Result<TrustedPipeline, ApiError> {
 /// Stop trusting a pipeline.
 ///
 /// Its jobs can no longer act as the account, even if they are already running. Needs the scope `admin`, unless the caller has trusted the
-/// pipeline, has its scopes and packages and `change-owners`, and is not a job.
+/// pipeline, has its scopes and packages and `change-owners`, and is not a job. If its account owns some of these packages, the caller must own one of them.
 #[utoipa::path(
     delete, path = "/api/v1/trusts/{trust}", operation_id = "remove_trust", tag = "accounts",
     params(("trust" = String, Path, description = "ID of the pipeline, as shown in lists.")),
     responses(
         (status = 200, description = "The pipeline is no longer trusted.", body = Acknowledgment),
         (status = 400, description = "Invalid ID."),
-        (status = 403, description = "Someone else has trusted the pipeline, and the token does not have the scope `admin`."),
+        (status = 403, description = "Someone else has trusted the pipeline or owns its packages, and the token does not have the scope `admin`."),
         (status = 404, description = "There is no such trusted pipeline."),
     ),
     security(("token" = [])),
 )]
 pub(crate) async fn remove(
+    State(app): State<Arc<App>>,
     caller: Caller,
     Path(trust): Path<String>,
 ) -> Result<Json<Acknowledgment>, ApiError> {
-    let trust = TrustId::parse(&trust)?;
-    caller.execute(AccessCommand::DistrustJobs { trust }).await?;
+    distrust(&app, &caller, &trust).await?;
     Ok(Json(Acknowledgment::DONE))
+}
+
+/// Removes the trusted pipeline with this ID.
+pub async fn distrust(app: &Arc<App>, caller: &Caller, id: &str) -> Result<(), ApiError> {
+    let trust = TrustId::parse(id)?;
+    must_own_some_package(app, caller, &trust).await?;
+    caller.execute(AccessCommand::DistrustJobs { trust }).await?;
+    Ok(())
 }
 
 /// Explain an OIDC token.

@@ -29,9 +29,10 @@ pub use wrong_url::without_index_path;
 
 use super::documentation::is_for_docs_host;
 use crate::error::{ApiError, ErrorKind};
-use crate::request::caller::{Caller, LoginForLog};
+use crate::request::caller::Caller;
 use crate::request::credential::reader_now;
 use crate::request::extractors::{KnownReader, Reader, UrlHere};
+use crate::request::log_fields::LogFields;
 use crate::request::lookup::crates;
 use crate::request::probe::end_probe;
 use crate::response::caching::{depends_on_host, freshness};
@@ -162,7 +163,7 @@ async fn read_file(
 }
 
 /// Returns the caller of a request that can skip the router. `None` unless the caller may read, and no middleware would act on the request.
-pub(crate) fn fast_path_reader<B>(app: &App, request: &http::Request<B>) -> Option<LoginForLog> {
+pub(crate) fn fast_path_reader<B>(app: &App, request: &http::Request<B>) -> Option<LogFields> {
     let needs_router = request.method() != Method::GET
         || app.settings.rate_limit.is_some()
         || app.cluster.is_draining()
@@ -173,11 +174,10 @@ pub(crate) fn fast_path_reader<B>(app: &App, request: &http::Request<B>) -> Opti
     if needs_router {
         return None;
     }
-    let login = LoginForLog::default();
-    if !app.is_public() || request.headers().contains_key(AUTHORIZATION) {
-        login.set(reader_now(app, request.headers())?.login.as_str());
+    if app.is_public() && !request.headers().contains_key(AUTHORIZATION) {
+        return Some(LogFields::default());
     }
-    Some(login)
+    reader_now(app, request.headers())
 }
 
 /// Answers without the router and its middleware, which cost more than the answer. If it returns `None`, [`file`] handles the
@@ -188,7 +188,7 @@ pub(crate) fn fast_path<B>(
     request: &http::Request<B>,
 ) -> Option<Response<Full<Bytes>>> {
     let name = name_at(request.uri().path())?;
-    let login = fast_path_reader(app, request)?;
+    let caller = fast_path_reader(app, request)?;
 
     let headers = request.headers();
     let file = crates::index_file_at_once(app, &name, etag::known_position(headers))?;
@@ -199,7 +199,7 @@ pub(crate) fn fast_path<B>(
 
     let response = conditional_response(app, headers, &file, form);
     OUTCOMES.count(Ok(&response));
-    Some(envelope::fast_path(app, peer, request, ROUTE, login, response))
+    Some(envelope::fast_path(app, peer, request, ROUTE, caller, response))
 }
 
 /// Returns 304 if the client has the file, and otherwise its compressed or plain bytes.

@@ -155,7 +155,7 @@ pub(crate) fn fast_path<B>(
     request: &http::Request<B>,
 ) -> Option<http::Response<Full<Bytes>>> {
     let (upstream, path) = requested(request.uri().path())?;
-    let login = fast_path_reader(app, request)?;
+    let caller = fast_path_reader(app, request)?;
     let headers = request.headers();
     let mirror = lookup::mirror(app, None, upstream).now_or_never()?.ok()?;
     let krate = mirror.krate_at(path)?;
@@ -175,7 +175,7 @@ pub(crate) fn fast_path<B>(
     let bytes = (!is_current).then(|| file.bytes.clone());
     let found = FoundFile { file, from: Origin::Cache, age: Some(age) };
     let response = file_response(app, mirror, &found, Some(Encoding::Gzip), bytes);
-    Some(envelope::fast_path(app, peer, request, ROUTE, login, response))
+    Some(envelope::fast_path(app, peer, request, ROUTE, caller, response))
 }
 
 /// Returns the upstream, and the path in its index.

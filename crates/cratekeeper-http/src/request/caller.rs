@@ -1,6 +1,6 @@
 //! Identifies the caller of a request, and what they may do.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use cratekeeper_cluster::{CommandOutcome, DryRunEvents, Request};
@@ -27,26 +27,12 @@ use crate::request::credential::{
 };
 use crate::request::job;
 use crate::request::lacking_members;
+use crate::request::log_fields::LogFields;
 use crate::request::reading::only_reads;
 
 /// For a token that may publish but not read: cargo shows this when it asks for `config.json`.
 const READ_SCOPE_HINT: &str =
     ". cargo needs the scope `read` for every command here, because it reads the index first";
-
-/// Passes the login of the caller to the log line of the request.
-#[derive(Clone, Default)]
-pub(crate) struct LoginForLog(Arc<OnceLock<String>>);
-
-impl LoginForLog {
-    pub(crate) fn set(&self, login: &str) {
-        // Only the first extractor of a request sets the login. The others would set the same one.
-        let _already = self.0.set(login.to_owned());
-    }
-
-    pub(crate) fn get(&self) -> Option<&str> {
-        self.0.get().map(String::as_str)
-    }
-}
 
 /// A client with a known credential. [`Caller::require`] checks what it allows.
 #[derive(Clone)]
@@ -59,6 +45,7 @@ pub struct Caller {
     /// When the request arrived. The credential must be in force at this time.
     time_ms: u64,
     request: RequestId,
+    pub(super) log: Option<LogFields>,
     app: Arc<App>,
 }
 
@@ -72,6 +59,7 @@ impl Caller {
             access: app.cluster.access(),
             time_ms: app.cluster.time_ms(),
             request,
+            log: None,
             app: Arc::clone(app),
         }
     }
@@ -138,6 +126,16 @@ impl Caller {
         match &self.credential {
             Credential::Token(token) => Some(token),
             Credential::Session(_) | Credential::Job { .. } => None,
+        }
+    }
+
+    /// Returns whether the credential can be used for the web UI. Tokens for emergencies always can, so that no setting locks out everyone.
+    pub fn may_sign_in(&self) -> bool {
+        match self.token().and_then(|id| self.account.tokens.get(id)) {
+            Some(token) => {
+                token.for_emergencies || !self.app.settings.domain.sign_in.refuses_tokens
+            }
+            None => is_signed_in(&self.credential),
         }
     }
 
@@ -276,10 +274,7 @@ impl Caller {
         app: &Arc<App>,
     ) -> (Option<Caller>, bool) {
         let confirmed = tokens_are_known(app).await;
-        let caller = Caller::from_header(secret, parts, app)
-            .await
-            .ok()
-            .filter(|caller| caller.token().is_some() || is_signed_in(&caller.credential));
+        let caller = Caller::from_header(secret, parts, app).await.ok().filter(Caller::may_sign_in);
         (caller, confirmed)
     }
 
@@ -335,7 +330,7 @@ impl Caller {
         Caller::from_lookup(find(app, header).await, parts, app)
     }
 
-    /// Turns the result of a credential lookup into a caller. Counts that result, and passes the login to the log.
+    /// Turns the result of a credential lookup into a caller. Counts that result, notes the use of a token, and passes the caller to the log.
     fn from_lookup(
         found: Result<KnownClient, CredentialError>,
         parts: &Parts,
@@ -353,9 +348,14 @@ impl Caller {
             Err(CredentialError::Unknown(_)) => "failed",
         };
         count_check(outcome);
-        let caller = caller.map_err(CredentialError::into_error)?;
-        if let Some(login) = parts.extensions.get::<LoginForLog>() {
-            login.set(caller.account.login.as_str());
+
+        let mut caller = caller.map_err(CredentialError::into_error)?;
+        if let Some(token) = caller.token().filter(|_| outcome == "accepted") {
+            app.authentication.token_uses.note(token, caller.time_ms);
+        }
+        caller.log = parts.extensions.get::<LogFields>().cloned();
+        if let Some(log) = &caller.log {
+            log.set_caller(caller.account.login.as_str(), caller.token().cloned());
         }
         Ok(caller)
     }

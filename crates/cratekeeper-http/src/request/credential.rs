@@ -5,8 +5,8 @@ use std::sync::{Arc, LazyLock};
 use cratekeeper_base::{Handles, SizedCache};
 use cratekeeper_cluster::{PresentedCredential, ReadError};
 use cratekeeper_domain::{
-    Access, Account, CanonicalName, Credential, Feature, Grant, Rejection, Scope, TokenHash,
-    TokenText, Visibility,
+    Access, CanonicalName, Credential, Feature, Grant, Rejection, Scope, TokenHash, TokenText,
+    Visibility,
 };
 use cratekeeper_identity::{Fingerprint, VerifiedToken, is_identity_token};
 use cratekeeper_services::app::App;
@@ -22,6 +22,7 @@ use crate::request::contact::serves_without_quorum;
 use crate::request::cookies;
 use crate::request::docs_cookie::DocsCookie;
 use crate::request::job::session_of;
+use crate::request::log_fields::LogFields;
 
 /// Maximum number of tokens in [`HASHES`], enough for those in use at the same time.
 const HASHES_MAX: usize = 4_096;
@@ -149,9 +150,9 @@ pub(crate) fn known_credential(app: &App, headers: &HeaderMap) -> Option<TokenHa
     Some(hash)
 }
 
-/// Returns the account of the credential in `headers` if it may read everything that the account can see. Returns `None` if the answer would need a
-/// wait.
-pub(crate) fn reader_now(app: &App, headers: &HeaderMap) -> Option<Arc<Account>> {
+/// Accepts the credential in `headers` if it may read everything that its account can see, and returns it for the log. Returns `None` if the
+/// answer would need a wait.
+pub(crate) fn reader_now(app: &App, headers: &HeaderMap) -> Option<LogFields> {
     // This check must come first, as for every read: see `Caller::identify`.
     if !app.cluster.knows_tokens_now() {
         return None;
@@ -166,7 +167,17 @@ pub(crate) fn reader_now(app: &App, headers: &HeaderMap) -> Option<Arc<Account>>
     if grant.reads_only().is_some() {
         return None;
     }
-    Some(presented.account)
+
+    let token = match presented.credential {
+        Credential::Token(token) => Some(token),
+        Credential::Session(_) | Credential::Job { .. } => None,
+    };
+    if let Some(token) = &token {
+        app.authentication.token_uses.note(token, app.cluster.time_ms());
+    }
+    let fields = LogFields::default();
+    fields.set_caller(presented.account.login.as_str(), token);
+    Some(fields)
 }
 
 pub(crate) fn count_check(outcome: &'static str) {

@@ -52,9 +52,12 @@ pub(crate) fn lists_contents(caller: Option<&Caller>) -> bool {
     grant.is_some_and(|it| it.scopes.contains(&Scope::Sbom) && !it.scopes.contains(&Scope::Admin))
 }
 
-/// Notes that a client has a version. Never waits.
+/// Notes that a client has a version, for recalls and the request log. Never waits.
 pub fn note_download(app: &App, caller: Option<&Caller>, id: &impl Downloadable, version: &str) {
     app.downloaded_by.note(id, version, &downloader(app, caller));
+    if let Some(log) = caller.filter(|it| may_record(app, it)).and_then(|it| it.log.as_ref()) {
+        log.set_package(id, version);
+    }
 }
 
 /// Notes for recalls which versions of a package a client has named in an audit.

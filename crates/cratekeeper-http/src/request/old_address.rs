@@ -16,9 +16,9 @@ use http::header::AUTHORIZATION;
 use http::request::Parts;
 
 use crate::error::ApiError;
-use crate::request::caller::LoginForLog;
 use crate::request::client_address::ClientAddress;
 use crate::request::credential::sent_secret;
+use crate::request::log_fields::LogFields;
 use crate::request::reading::only_reads;
 
 /// What the log has instead of a login. No account can have this name.
@@ -61,8 +61,8 @@ pub(crate) fn old_token<'a>(
             count(address, "current");
             return Ok(None);
         }
-        if let Some(log) = parts.extensions.get::<LoginForLog>() {
-            log.set(IN_THE_LOG);
+        if let Some(log) = parts.extensions.get::<LogFields>() {
+            log.set_caller(IN_THE_LOG, None);
         }
         let is_needed = !app.is_public()
             && only_reads(&parts.method, &parts.uri)

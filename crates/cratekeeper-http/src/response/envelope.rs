@@ -26,9 +26,9 @@ use tracing::{Instrument, Span};
 use crate::error;
 use crate::limits::CLIENT_REQUEST_ID_CHARS_MAX;
 use crate::request::browser::is_browser;
-use crate::request::caller::LoginForLog;
 use crate::request::client_address::ClientAddress;
 use crate::request::credential::count_check;
+use crate::request::log_fields::LogFields;
 use crate::request::trace;
 use crate::request::unread::UnreadBody;
 use crate::response::caching::forbid_transformation;
@@ -48,7 +48,7 @@ pub async fn envelope(
     answer: impl AsyncFnOnce(Request) -> Response,
 ) -> Response {
     let id = new_request_id();
-    let login = LoginForLog::default();
+    let fields = LogFields::default();
     let client = ClientAddress::of(&request, &app.settings.trusted_proxies);
     let route = request.extensions().get::<MatchedPath>().cloned();
     let mut active = ActiveRequest::new(
@@ -57,7 +57,7 @@ pub async fn envelope(
         route.map_or(Route::None, Route::Matched),
         id,
         client,
-        login.clone(),
+        fields.clone(),
     );
     let old = request.extensions().get::<OldRequest>();
     active.old_address = old.map(|old| Arc::clone(&old.address));
@@ -66,7 +66,7 @@ pub async fn envelope(
         request.extensions_mut().insert(client);
     }
     request.extensions_mut().insert(id);
-    request.extensions_mut().insert(login);
+    request.extensions_mut().insert(fields);
     let span = active.span(request.headers());
 
     let version = request.version();
@@ -125,11 +125,11 @@ pub(crate) fn fast_path<B>(
     peer: SocketAddr,
     request: &Request<B>,
     route: &'static str,
-    login: LoginForLog,
+    fields: LogFields,
     mut response: Response<Full<Bytes>>,
 ) -> Response<Full<Bytes>> {
     // Counted only now, because the router counts the requests that the fast path leaves to it.
-    if login.get().is_some() {
+    if fields.login().is_some() {
         count_check("accepted");
     }
 
@@ -141,7 +141,7 @@ pub(crate) fn fast_path<B>(
         Route::Known(route),
         new_request_id(),
         Some(client),
-        login,
+        fields,
     );
     active.add_headers(response.headers_mut());
     active.record_status(response.status().as_u16());
@@ -174,7 +174,7 @@ struct ActiveRequest {
     route: Route,
     old_address: Option<Arc<OldAddress>>,
     started: Instant,
-    login: LoginForLog,
+    fields: LogFields,
     received: Arc<AtomicU64>,
     sent: Arc<AtomicU64>,
     /// Status and time to the first byte, as soon as there is an answer.
@@ -188,7 +188,7 @@ impl ActiveRequest {
         route: Route,
         id: RequestId,
         client: Option<ClientAddress>,
-        login: LoginForLog,
+        fields: LogFields,
     ) -> ActiveRequest {
         in_flight().increment(1.0);
         let mut digits = [0; 32];
@@ -202,7 +202,7 @@ impl ActiveRequest {
             route,
             old_address: None,
             started: Instant::now(),
-            login,
+            fields,
             received: Arc::default(),
             sent: Arc::default(),
             head: None,
@@ -281,7 +281,9 @@ impl Drop for ActiveRequest {
             route = finished.route,
             old_address = self.old_address.as_ref().map(|it| it.url.as_str()),
             status = finished.status,
-            login = self.login.get(),
+            login = self.fields.login(),
+            token = self.fields.token(),
+            package = self.fields.package(),
             received_bytes = finished.received,
             sent_bytes = finished.sent,
             duration_ms = elapsed.as_secs_f64() * 1000.0,

@@ -172,13 +172,20 @@ fn missing_proxy_warning(problems: &[String]) -> Option<String> {
     (is_unreached && !has_proxy).then(|| warning.to_owned())
 }
 
-fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
+/// Returns the warnings that a node also logs when it starts.
+pub(super) fn start_warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
     let mut warnings = ignored_settings(environment());
     warnings.extend(relative_store(config));
     warnings.extend(proxy_warning());
     warnings.extend(low_level_warning(config));
     warnings.extend(plain_text_warning(config, settings));
     warnings.extend(path_warning(&settings.http.public_url));
+    warnings.extend(public_issuer_warnings(config));
+    warnings
+}
+
+fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
+    let mut warnings = start_warnings(config, settings);
     if !sign_in_is_secure(&settings.http.public_url) {
         warnings.push("http.public_url is not HTTPS. Others on the network can read the tokens with which people sign in".to_owned());
     }
@@ -190,7 +197,6 @@ fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
     if settings.peer_tls.as_ref().is_some_and(|tls| !tls.require_cluster) {
         warnings.push("every certificate of the CA in peer.tls_ca can join the cluster. If that CA also signs for other services, issue certificates that name the cluster, and set peer.require_cluster_in_certificate".to_owned());
     }
-    warnings.extend(public_issuer_warnings(config));
     warnings.extend(old_tokens_warning(settings));
     if let Some(backup) = &settings.backup
         && backup.to.is_below(&settings.data_dir)

@@ -433,8 +433,11 @@ pub(super) struct Registry {
     /// that off, and the maximum is 604800 (7 days). The node needs its blob storage, and stops if that shows a working quorum.
     /// In the worst case, a revoked token can read for this long.
     pub(super) reads_without_quorum_seconds: u64,
-    /// Whether to record which people have downloaded which version. With `false`, only the jobs of trusted pipelines are recorded with a name.
-    /// What is already recorded stays.
+    /// Maximum lifetime of new tokens, in days. A token without an expiry gets this lifetime. 0 means no limit. Existing tokens, the first admin
+    /// token and recovered ones are exempt.
+    pub(super) token_days_max: u64,
+    /// Whether to record which people have downloaded which version, and when tokens were last used. With `false`, only the jobs of trusted
+    /// pipelines are recorded with a name. What is already recorded stays.
     pub(super) record_people: bool,
     /// Other index URLs of this registry, such as that of a registry whose crates you have imported. Published manifests may contain them, and
     /// the nodes also serve the index there.
@@ -476,6 +479,7 @@ impl Default for Registry {
             read_access: "public".to_owned(),
             token_trust_seconds: 5,
             reads_without_quorum_seconds: 0,
+            token_days_max: 0,
             record_people: true,
             own_index_aliases: Vec::new(),
             old_addresses: Vec::new(),
@@ -723,6 +727,9 @@ pub(super) struct SignIn {
     /// The tokens of a person are suspended this many days after the last sign-in, until the next one. 0 turns this off, which also
     /// reactivates the tokens of former employees.
     pub(super) confirm_days: u64,
+    /// Whether people can also sign in to the web UI with a token, which bypasses the provider's second factor. The first admin token and
+    /// recovered ones always can. `false` needs `issuer`.
+    pub(super) allow_tokens: bool,
     /// PEM file with CA certificates to trust in addition to those of the system and `node.ca_file`.
     pub(super) ca_file: Option<String>,
 }
@@ -743,6 +750,7 @@ impl Default for SignIn {
             publisher_groups: vec!["*".to_owned()],
             session_hours: 12,
             confirm_days: 30,
+            allow_tokens: true,
             ca_file: None,
         }
     }

@@ -9,7 +9,7 @@ use url::Url;
 
 use super::DevArguments;
 use super::directory::{Directory, NodeEntry, replace};
-use crate::certificates::{NewArguments, issue};
+use crate::certificates::issue_for_local_peer;
 use crate::config::{removed_key, snippet};
 
 const FILE_HEADER: &str = "# `cratekeeper dev` writes this file at every start. Use `--set section.key=value` to change a setting.\n\n";
@@ -114,7 +114,7 @@ fn secure_peers(
     }
 
     let (certs, host) = (directory.path().join("certs"), entry.peer.ip().to_string());
-    let (files, _) = issue(&NewArguments::for_local_peer(certs, &entry.name, host))?;
+    let files = issue_for_local_peer(certs, &entry.name, host)?;
     merge(config, files.configuration().parse()?);
     Ok(())
 }

@@ -12,6 +12,7 @@ use cratekeeper_services::app::{App, ReadAccess};
 use cratekeeper_services::audit::AuditState;
 use cratekeeper_services::authentication::Authentication;
 use cratekeeper_services::authentication::issuers::Issuers;
+use cratekeeper_services::authentication::token_uses::TokenUseLog;
 use cratekeeper_services::listen::running_requests::RunningRequests;
 use cratekeeper_services::listings::Listings;
 use cratekeeper_services::refusals::Refusals;
@@ -34,6 +35,7 @@ pub(super) fn new_app(
     let downloaded_by =
         Arc::new(DownloadedBy::resume(store.downloader_records(), &settings.data_dir));
     downloaded_by.answer_nodes(cluster);
+    let token_uses = TokenUseLog::new(store.token_use_records(), http.record_people);
     Arc::new(App {
         downloads,
         downloaded_by,
@@ -62,6 +64,7 @@ pub(super) fn new_app(
             sign_in: settings.sign_in.clone(),
             issuers: Issuers::new(settings.issuers.clone(), &http.public_url),
             old_tokens: settings.old_tokens.clone(),
+            token_uses,
         },
         webhooks: settings.webhooks.clone(),
         settings: http,

@@ -66,6 +66,9 @@ pub(super) fn start_background(app: &Arc<App>, metrics: &PrometheusHandle) -> Ve
         keep_running("downloads", app, async |it| it.downloads.keep_sharing(&it.cluster).await),
         keep_running("users", app, async |it| it.downloaded_by.keep_sharing(&it.cluster).await),
         keep_running("refusals", app, async |it| it.refusals.keep_sharing(&it.cluster).await),
+        keep_running("token_uses", app, async |it| {
+            it.authentication.token_uses.keep_sharing(&it.cluster).await;
+        }),
     ];
     let webhooks = app.webhooks.values().cloned().map(|webhook| {
         keep_running("webhooks", app, move |app| keep_delivering(app, webhook.clone()))

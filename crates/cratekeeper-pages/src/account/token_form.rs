@@ -85,7 +85,7 @@ pub(super) fn token_form(page: &AccountPage<'_>, frame: &Frame<'_>) -> Markup {
             }
             label {
                 "Expires"
-                (expiry(page.held.expires_at_ms, &form.days, frame.now_ms))
+                (expiry(page, &form.days, frame.now_ms))
             }
             button.main { "Create token" }
         }
@@ -145,9 +145,11 @@ fn explanation(scope: Scope, packages: &str, members_only: bool) -> String {
     }
 }
 
-/// The choice of an expiry. A new token cannot outlive the one that the visitor signed in with.
-fn expiry(held_until_ms: Option<u64>, chosen: &str, now_ms: u64) -> Markup {
-    let possible = |days: &u64| held_until_ms.is_none_or(|end| now_ms + days * DAY_MS <= end);
+/// The choice of an expiry. A new token outlives neither the one that the visitor signed in with, nor the maximum lifetime.
+fn expiry(page: &AccountPage<'_>, chosen: &str, now_ms: u64) -> Markup {
+    let held_until_ms = page.held.expires_at_ms;
+    let latest_ms = held_until_ms.into_iter().chain(page.latest_expiry_ms).min();
+    let possible = |days: &u64| latest_ms.is_none_or(|end| now_ms + days * DAY_MS <= end);
     html! {
         select name="days" {
             @for days in EXPIRY_DAYS.iter().filter(|days| possible(days)) {
@@ -156,8 +158,9 @@ fn expiry(held_until_ms: Option<u64>, chosen: &str, now_ms: u64) -> Markup {
                 }
             }
             option value="" selected[chosen.is_empty()] {
-                @match held_until_ms {
-                    Some(end) => { "on " (day(end)) ", like the token that you signed in with" }
+                @match latest_ms {
+                    Some(end) if latest_ms == held_until_ms => { "on " (day(end)) ", like the token that you signed in with" }
+                    Some(end) => { "on " (day(end)) ", the latest day that this registry allows" }
                     None => { "never" }
                 }
             }

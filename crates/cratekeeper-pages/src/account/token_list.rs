@@ -3,12 +3,12 @@
 use std::cmp::Reverse;
 
 use cratekeeper_domain::words::counted;
-use cratekeeper_domain::{Account, Token, TokenId};
+use cratekeeper_domain::{Account, LastUse, Token, TokenId, TokenUses};
 use maud::{Markup, html};
 
 use crate::changes::ask_first;
 use crate::diff::fitting;
-use crate::moment::{ago, until};
+use crate::moment::{ago, date, day_of, until};
 use crate::refused_form::form_name;
 use crate::words::{crates_in_words, scopes_in_words};
 
@@ -23,6 +23,7 @@ pub(crate) enum SeenBy<'a> {
 /// Lists the tokens that are not revoked. `suspended_at_ms` is the time from which on they do not work without another sign-in.
 pub(crate) fn token_list(
     account: &Account,
+    uses: &TokenUses,
     seen_by: SeenBy<'_>,
     suspended_at_ms: Option<u64>,
     now_ms: u64,
@@ -38,7 +39,10 @@ pub(crate) fn token_list(
         SeenBy::Administrator => 10_000,
     };
     let items = tokens.iter().map(|token| {
-        html! { li { (description(token, held(token), suspended_at_ms, now_ms)) (revocation(token, held(token), seen_by)) } }
+        let last_use = uses.last_use(&token.id, token.created_at_ms);
+        let description =
+            description(account, token, held(token), last_use, suspended_at_ms, now_ms);
+        html! { li { (description) (revocation(token, held(token), seen_by)) } }
     });
     let (items, hidden) = fitting(items.collect(), bytes_max);
     html! {
@@ -52,7 +56,14 @@ pub(crate) fn token_list(
     }
 }
 
-fn description(token: &Token, held: bool, suspended_at_ms: Option<u64>, now_ms: u64) -> Markup {
+fn description(
+    account: &Account,
+    token: &Token,
+    held: bool,
+    last_use: LastUse,
+    suspended_at_ms: Option<u64>,
+    now_ms: u64,
+) -> Markup {
     // Tokens that expire earlier, and those for emergencies, need no sign-in.
     let suspended_at_ms = suspended_at_ms.filter(|suspended| {
         let ends_later = token.expires_at_ms.is_none_or(|end| *suspended < end);
@@ -65,9 +76,16 @@ fn description(token: &Token, held: bool, suspended_at_ms: Option<u64>, now_ms: 
             @if has_expired(token, now_ms) { " " span.badge.bad { "expired" } }
             div.more {
                 @if token.is_invitation() { span { "an unused invitation" } }
-                @else { span { (scopes_in_words(&token.scopes)) } }
+                @else { span { (scopes_in_words(token.scopes_with(account.role))) } }
                 span { (crates_in_words(&token.crates)) }
                 span { "created " (ago(now_ms, token.created_at_ms)) }
+                @match last_use {
+                    _ if token.is_invitation() => {}
+                    LastUse::On(day) => span { "last used " (day_of(now_ms, day.start().ms())) },
+                    LastUse::Never => span { "never used" },
+                    LastUse::NotSince(day) => span { "not used since " (date(day)) },
+                    LastUse::Unknown => {}
+                }
                 span {
                     @match token.expires_at_ms {
                         Some(end) if end <= now_ms => { "expired " (ago(now_ms, end)) }

@@ -1,6 +1,6 @@
 //! `/admin/accounts/{login}`: explains what an account may do, and changes it.
 
-use cratekeeper_domain::{Access, Account, Owner, PackageId, TokenId};
+use cratekeeper_domain::{Access, Account, Owner, PackageId, TokenId, TokenUses};
 use maud::{Markup, html};
 
 use super::AccessTab;
@@ -25,6 +25,7 @@ pub struct AccountRightsPage<'a> {
     pub access: &'a Access,
     /// Time from which on the tokens do not work without another sign-in.
     pub tokens_sleep_at_ms: Option<u64>,
+    pub token_uses: &'a TokenUses,
     /// True if people can sign in without a token.
     pub with_provider: bool,
     /// The packages listed below belong to this account or team. `None` if the visitor has asked for a single one.
@@ -63,7 +64,7 @@ impl AccountRightsPage<'_> {
                         h2 { "Tokens" }
                         (self.refused.reason("revoke"))
                         @if self.account.tokens.values().all(|token| token.revoked) { p { "This account has no tokens." } }
-                        @else { (token_list(self.account, SeenBy::Administrator, None, frame.now_ms)) }
+                        @else { (token_list(self.account, self.token_uses, SeenBy::Administrator, None, frame.now_ms)) }
                     }
                 }
                 section.card { h2 { "Change" } (self.changes(frame.now_ms)) }
@@ -262,6 +263,7 @@ mod tests {
             account: &account,
             access: &access,
             tokens_sleep_at_ms: Some(0),
+            token_uses: &TokenUses::default(),
             with_provider: true,
             owner: Some(&owner),
             packages: &[],
@@ -292,6 +294,7 @@ mod tests {
                 account: &account,
                 access: &access,
                 tokens_sleep_at_ms: None,
+                token_uses: &TokenUses::default(),
                 with_provider: false,
                 owner: None,
                 packages: &[],

@@ -5,6 +5,7 @@ use maud::{Markup, html};
 
 use super::{Setup, copyable, setup_commands, word};
 use crate::Frame;
+use crate::moment::day;
 
 #[derive(Debug)]
 pub struct SetupPage<'a> {
@@ -16,16 +17,17 @@ pub struct SetupPage<'a> {
 #[derive(Debug, Clone, Copy)]
 pub struct NewToken<'a> {
     pub text: &'a TokenText,
-    /// True if the visitor has accepted an invitation.
-    pub is_first: bool,
+    /// True if the visitor has accepted an invitation, and is now signed in with this token.
+    pub signs_in: bool,
+    pub expires_at_ms: Option<u64>,
     /// Path and query of the page on which the visitor needed the token.
     pub back: Option<&'a str>,
 }
 
 impl SetupPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
-        let is_first = self.new_token.is_some_and(|token| token.is_first);
-        let title = match frame.visitor.filter(|_| is_first) {
+        let signs_in = self.new_token.is_some_and(|token| token.signs_in);
+        let title = match frame.visitor.filter(|_| signs_in) {
             Some(visitor) => format!("Welcome, {}", visitor.login),
             None => "Set up a computer".to_owned(),
         };
@@ -39,7 +41,7 @@ impl SetupPage<'_> {
             @if let Some(token) = self.new_token { (token.render()) }
             (self.commands(frame))
             (self.setup.chooser(frame, question))
-            @if is_first {
+            @if signs_in {
                 p { "You are signed in now. " a href="/" { "See what your colleagues have published" } "." }
             }
         };
@@ -80,8 +82,8 @@ impl NewToken<'_> {
                     h2 { "Your new token" }
                     p {
                         "Copy it now, because the registry cannot show it again. It is the password for your clients. "
-                        @if self.is_first { "Keep it in your password manager: you also sign in here with it." }
-                        @else { "It is valid for up to 90 days." }
+                        @if self.signs_in { "Keep it in your password manager: you also sign in here with it. " }
+                        @if let Some(end) = self.expires_at_ms { "It expires on " (day(end)) "." }
                     }
                     @if let Some(back) = self.back { p { a href=(back) { "Back to the package" } } }
                 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
+use cratekeeper_domain::{Rejection, TrustedPipeline};
 use cratekeeper_identity::{Fingerprint, IdentityFault, Issuer, VerifiedToken, unverified_issuer};
 use metrics::Counter;
 use url::Url;
@@ -37,6 +38,17 @@ impl Issuers {
     pub fn all(&self) -> impl Iterator<Item = (&str, &str)> {
         let issuers = self.by_name.iter();
         issuers.map(|(name, issuer)| (name.as_str(), issuer.url()))
+    }
+
+    /// Rejects a pipeline whose jobs the `required_claims` of its issuer would refuse.
+    pub fn must_admit(&self, trust: &TrustedPipeline) -> Result<(), Rejection> {
+        let issuer = self.by_name.values().find(|issuer| issuer.url() == trust.issuer);
+        match issuer.and_then(|issuer| issuer.unmet_claim(&trust.claims)) {
+            None => Ok(()),
+            Some((name, value)) => Err(Rejection::invalid(format!(
+                "this registry accepts only jobs with the claim `{name}={value}`; trust a repository of the company, or ask an administrator"
+            ))),
+        }
     }
 
     /// Verifies the identity token of a job.

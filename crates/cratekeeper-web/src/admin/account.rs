@@ -8,7 +8,7 @@ use axum::response::Response;
 use cratekeeper_base::random_bytes;
 use cratekeeper_domain::{
     Access, Account, AccountCommand, Format, IdentityHash, Login, Owner, PackageId, Rejection,
-    Role, SearchQuery, TokenId, Visibility,
+    Role, SearchQuery, TokenId, TokenUses, Visibility,
 };
 use cratekeeper_http::api::accounts::account;
 use cratekeeper_http::api::package::sole_owners::only_managed_by;
@@ -33,6 +33,7 @@ const PACKAGES_PER_PAGE: usize = 50;
 struct OpenAccount {
     account: Arc<Account>,
     access: Arc<Access>,
+    token_uses: TokenUses,
     /// The account or team whose packages are listed. `None` if the visitor has asked for a single one.
     owner: Option<Owner>,
     packages: Vec<PackageOwnership>,
@@ -82,6 +83,7 @@ impl OpenAccount {
         };
         Ok(OpenAccount {
             account,
+            token_uses: visit.app.authentication.token_uses.all(visit.now_ms()).await,
             access: visit.app.cluster.access(),
             owner,
             packages,
@@ -108,6 +110,7 @@ impl OpenAccount {
                 account: &self.account,
                 access: &self.access,
                 tokens_sleep_at_ms: self.account.tokens_sleep_at_ms(rules),
+                token_uses: &self.token_uses,
                 with_provider: visit.app.authentication.sign_in.is_some(),
                 owner: self.owner.as_ref(),
                 packages: &self.packages[..count],

@@ -41,7 +41,7 @@ where
         let path = format!("/api/v1/accounts/{login}/tokens");
         let issued = admin(admin_secret, &path, &token, &mut send, 200).await?;
         let issued = serde_json::from_slice(&issued.body);
-        let IssuedToken { id, token } = issued.map_err(|error| error.to_string())?;
+        let IssuedToken { id, token, .. } = issued.map_err(|error| error.to_string())?;
         plan.introduce(&login, id, token);
     }
     Ok(())

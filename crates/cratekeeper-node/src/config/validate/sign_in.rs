@@ -76,10 +76,26 @@ pub(super) fn rules(config: &ConfigFile, public_url: &str) -> anyhow::Result<Sig
         days <= 3650,
         invalid("time", days, "1 to 3650 days, or 0 to turn this off", "sign_in.confirm_days")
     );
+    let lifetime = config.registry.token_days_max;
+    ensure!(
+        lifetime <= 3650,
+        invalid("time", lifetime, "1 to 3650 days, or 0 for no limit", "registry.token_days_max")
+    );
     let has_provider = config.sign_in.issuer.is_some();
+    ensure!(
+        has_provider || config.sign_in.allow_tokens,
+        missing(
+            "sign-in provider",
+            "its URL, because sign_in.allow_tokens is false",
+            "sign_in.issuer"
+        )
+    );
+
     Ok(SignInRules {
         has_provider,
         confirm_ms: (has_provider && days > 0).then_some(days * DAY_MS),
+        refuses_tokens: !config.sign_in.allow_tokens,
+        token_days_max: (lifetime > 0).then_some(lifetime),
         public_url: public_url.to_owned(),
     })
 }
