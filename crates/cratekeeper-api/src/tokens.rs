@@ -29,7 +29,7 @@ pub struct Token {
     #[schema(value_type = Option<String>, format = DateTime)]
     pub expires_at: Option<Timestamp>,
     pub revoked: bool,
-    /// True if the token does not work until its owner signs in again.
+    /// True if the token does not work until its owner signs in again, or is enabled again.
     #[serde(default)]
     pub suspended: bool,
     /// Last day of use, in UTC. Null if none is known.

@@ -1,7 +1,7 @@
 //! `cratekeeper account …`.
 
 use clap::Subcommand;
-use cratekeeper_api::{Account, AccountList, NewAccount, NewIdentity, NewRole, TrustList};
+use cratekeeper_api::{Account, AccountList, NewAccount, NewIdentity, NewRole, Trust, TrustList};
 use cratekeeper_base::now_ms;
 
 use super::Output;
@@ -82,7 +82,7 @@ pub(super) async fn run(command: AccountCommand, api: &Api, output: Output) -> a
                     ));
                 }
             })?;
-            note_pipelines(&login, api).await;
+            note_pipelines(&login, true, api).await;
         }
         AccountCommand::Enable { login } => {
             let answer = api.put(&["accounts", &login, "enable"]).await?;
@@ -93,6 +93,9 @@ pub(super) async fn run(command: AccountCommand, api: &Api, output: Output) -> a
             print::answer_as(output, &answer, |account: Account| {
                 line(format!("{login} has the role {}", account.role));
             })?;
+            if answer["role"] != "admin" {
+                note_pipelines(&login, false, api).await;
+            }
         }
         AccountCommand::Link { login, identity } => {
             let answer =
@@ -105,17 +108,20 @@ pub(super) async fn run(command: AccountCommand, api: &Api, output: Output) -> a
     Ok(())
 }
 
-/// Names the pipelines that outlive the account. It is disabled already, so a failure here must not fail the command.
-async fn note_pipelines(login: &str, api: &Api) {
+/// Names the pipelines that outlive the rights of an account. These have ended already, so a failure here must not fail the command.
+async fn note_pipelines(login: &str, is_disabled: bool, api: &Api) {
     let Ok(TrustList { trusts, .. }) = api.get(&["trusts"]).json().await else {
         return note(format!("cannot list the pipelines of {login}. Run `cratekeeper trust list`"));
     };
     let is_own = |other: &str| other.eq_ignore_ascii_case(login);
-    let remaining = trusts
-        .iter()
-        .filter(|it| it.created_by.as_deref().is_some_and(is_own) && !is_own(&it.login));
-    let lines: Vec<String> =
-        remaining.map(|it| format!("  {} acts as {}", it.id, it.login)).collect();
+    let describe = |it: &Trust| {
+        let is_limited = is_own(&it.login);
+        let remark =
+            if is_limited { ", and stops if it has `policy`, `docs` or `sbom`" } else { "" };
+        (!(is_limited && is_disabled)).then(|| format!("  {} acts as {}{remark}", it.id, it.login))
+    };
+    let created = trusts.iter().filter(|it| it.created_by.as_deref().is_some_and(is_own));
+    let lines: Vec<String> = created.filter_map(describe).collect();
     if !lines.is_empty() {
         note(format!(
             "{login} has trusted these pipelines, which keep working. Remove personal ones with `cratekeeper trust remove ID`:\n{}",

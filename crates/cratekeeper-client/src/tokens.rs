@@ -92,7 +92,8 @@ async fn create(arguments: CreateArguments, global: &Global) -> anyhow::Result<(
     let answer = api.post(&["accounts", &login, "tokens"]).body(&new).await?;
     print::answer_as(global.output, &answer, |issued: IssuedToken| {
         // Standard output contains only the secret, so that it can be piped to another program.
-        let limit = issued.expires_at.filter(|_| new.expires_at.is_none());
+        let wanted = new.expires_at.as_deref().and_then(|it| it.parse().ok());
+        let limit = issued.expires_at.filter(|end| Some(*end) != wanted);
         let limit = limit.map(|end| format!(", valid until {}", end.day())).unwrap_or_default();
         note(format!("token {} of {login}{limit}; it is not shown again:", issued.id));
         line(issued.token);
@@ -134,7 +135,7 @@ fn list(list: TokenList) {
             };
             let last_use = match (token.last_used_on, token.unused_since) {
                 (None, Some(since)) if since == token.created_at => "never".to_owned(),
-                (None, Some(since)) => format!("not since {}", since.day()),
+                (None, Some(since)) => format!("not since {}", since.whole_seconds()),
                 (day, _) => or_dash(day),
             };
             [

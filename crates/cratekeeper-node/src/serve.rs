@@ -349,7 +349,11 @@ pub(crate) async fn record_last_uses(app: &App) {
 /// Saves the downloads that are not in the blob storage yet, for the next start.
 async fn save_downloads(app: &App, data_dir: &Path) {
     let saving = async {
-        tokio::join!(app.downloads.save_unshared(), app.downloaded_by.pause(&app.cluster, data_dir))
+        tokio::join!(
+            app.downloads.save_unshared(),
+            app.downloaded_by.pause(&app.cluster, data_dir),
+            app.authentication.token_uses.save_own()
+        )
     };
     if timeout(LAST_FILES_TIMEOUT, saving).await.is_err() {
         tracing::warn!("cannot save the last downloads: the disk does not respond");

@@ -20,6 +20,10 @@ async fn only_tokens_for_emergencies_outlive_the_maximum_lifetime() {
     let printed = cluster.cli("token create ci --name default").succeeds().await.stderr;
     assert!(printed.contains("valid until"), "{printed}");
 
+    let scopes = |name| json!({"name": name, "scopes": ["read"]});
+    let (_, parent) = admin.create_token("ci", &scopes("parent")).await;
+    admin.with_token(&parent).create_token("ci", &scopes("child")).await;
+
     let browser = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let page = browser.get("/me").await.text();
     assert!(page.contains("the latest day that this registry allows"), "{page}");
@@ -38,7 +42,7 @@ async fn only_tokens_for_emergencies_outlive_the_maximum_lifetime() {
         }
     }
     limited.sort();
-    assert_eq!(limited, ["default", "exact", "form"]);
+    assert_eq!(limited, ["child", "default", "exact", "form", "parent"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,7 +2,7 @@
 
 use cratekeeper_base::now_ms;
 use cratekeeper_domain::Timestamp;
-use cratekeeper_tests::{Cluster, Package, Setup, Visitor, wait_until};
+use cratekeeper_tests::{Cluster, Package, S3Server, Scratch, Setup, Visitor, wait_until};
 use serde_json::{Value, json};
 
 /// Returns the column LAST USED of the token of `ci` with this name.
@@ -86,4 +86,23 @@ async fn uses_are_neither_shown_nor_denied_while_people_are_not_recorded() {
     wait_until("uses are recorded", async || last_use(&cluster, "builds").await != "-").await;
     let shown = last_use(&cluster, "builds").await;
     assert!(shown.starts_with("not since"), "{shown}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_use_outlasts_a_stop_without_blob_storage() {
+    let scratch = Scratch::new();
+    let mut s3 = S3Server::start(&scratch).await;
+    let mut cluster = Setup::nodes(1).store(s3.store()).start_in(scratch).await;
+    let admin = cluster.admin();
+    admin.create_account("ci", "reader").await;
+    let (_, token) =
+        admin.create_token("ci", &json!({"name": "monthly", "scopes": ["read"]})).await;
+
+    s3.kill();
+    admin.with_token(&token).get("/api/v1/accounts/ci/tokens").await.expect_ok("a use");
+    cluster.nodes[0].stop().await;
+    s3.restart().await;
+    cluster.nodes[0].start_and_wait().await;
+    wait_until("the use is listed", async || last_use(&cluster, "monthly").await.starts_with("20"))
+        .await;
 }

@@ -90,10 +90,11 @@ pub(crate) async fn former_owners_change_no_pipeline(cluster: &Cluster) {
     // Jobs that only read would see the crate, because their account owns it.
     cluster.cli("limit secret-* --to carol").ok().await;
     assert_denied(pipeline("acme/keys", &["read"], "other")).await;
+    alice.publish(&Package::new("other", "1.0.0")).await.expect_ok("a crate");
     assert_eq!(alice.trust(protected(&publishes, "other")).await, id);
 
     let path = format!("/api/v1/trusts/{id}");
-    assert_refused(&alice.delete(&path).await, 403, "you no longer own its packages");
+    assert_refused(&alice.delete(&path).await, 403, "you do not own all packages");
     admin.delete(&path).await.expect_ok("a removal");
     assert_denied(protected(&publishes, "secret-keys")).await;
 }
@@ -176,12 +177,34 @@ async fn a_former_administrator_keeps_no_pipeline_for_the_policy() {
         jobs.push(job);
     }
 
-    cluster.cli("account role dana publisher").ok().await;
+    let printed = cluster.cli("account role dana publisher").succeeds().await.stderr;
+    assert!(
+        printed.contains("acts as rules") && printed.contains("acts as dana, and stops"),
+        "{printed}"
+    );
     assert_refused(
         &jobs[0].get("/api/v1/policy").await,
         403,
         "could only grant as an administrator",
     );
+    let repeated = json!({"login": "dana", "issuer": "gitlab", "claims": {"project_path": "dana/rules"}, "scopes": ["policy"]});
+    assert_refused(&admin.post("/api/v1/trusts", &repeated).await, 403, "must remove it");
     jobs[1].get("/api/v1/policy").await.expect_ok("the pipeline of the company");
     assert_eq!(admin.get(&format!("/api/v1/tokens/{id}")).await.json()["scopes"], json!(["read"]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_second_owner_needs_no_team_of_the_pipeline() {
+    let gitlab = IdentityProvider::start().await;
+    let cluster = accepting(1, "gitlab", &gitlab).start().await;
+    let (alice, carol) =
+        (cluster.admin().publisher("alice").await, cluster.admin().publisher("carol").await);
+    let scopes = ["read", "publish-new", "publish-update"];
+    let id = alice.trust(pipeline("acme/tools", &scopes, "anvils")).await;
+    for command in ["team create platform", "team add platform gitlab.acme.tools"] {
+        cluster.cli(command).ok().await;
+    }
+
+    carol.publish(&Package::new("hammers", "1.0.0")).await.expect_ok("a crate");
+    assert_eq!(carol.trust(pipeline("acme/tools", &scopes, "hammers")).await, id);
 }

@@ -75,14 +75,17 @@ async fn owners_gain_no_rights_from_pipelines() {
     let again = other.publish(&next).await;
     again.expect_ok("another spelling");
 
-    // The job has begun its session before alice replaces the trusted pipeline.
-    let removed = alice.delete(&format!("/api/v1/trusts/{first}")).await;
-    removed.expect_ok("the removal of a pipeline");
+    // The job has begun its session before the trusted pipeline is replaced. It also publishes bob's crate.
+    let path = format!("/api/v1/trusts/{first}");
+    assert_refused(&alice.delete(&path).await, 403, "you do not own all packages");
+    admin.delete(&path).await.expect_ok("the removal of a pipeline");
     let refused = job.publish(&Package::new("anvils", "1.3.0")).await;
     assert_refused(&refused, 401, "no trusted pipeline matches this job");
-    alice.trust(pipeline.clone()).await;
+    let second = alice.trust(pipeline.clone()).await;
     let again = job.publish(&Package::new("anvils", "1.3.0")).await;
     again.expect_ok("a publish by the new pipeline");
+    let removed = alice.delete(&format!("/api/v1/trusts/{second}")).await;
+    removed.expect_ok("the removal by the owner of all its packages");
 }
 
 /// The pipeline is for `anvils` and `hammers`. Its jobs could otherwise yank versions of both.

@@ -60,7 +60,7 @@ impl<'a> Grant<'a> {
         !crates.is_empty() && crates.iter().all(covered)
     }
 
-    /// Like [`Grant::covers`], for a credential with these scopes. Whoever can read everything may let others read it, too.
+    /// Returns whether the caller's patterns cover those of a credential with these scopes. Whoever can read everything may let others read it, too.
     pub(crate) fn covers_for(&self, scopes: &[Scope], crates: &[Pattern]) -> bool {
         self.covers(crates) || (self.has(Scope::Read) && Scope::only_read(scopes))
     }

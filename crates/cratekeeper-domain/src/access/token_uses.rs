@@ -22,7 +22,7 @@ pub enum LastUse {
     On(Day),
     Never,
     /// The token is older than the record.
-    NotSince(Day),
+    NotSince(Timestamp),
     Unknown,
 }
 
@@ -32,9 +32,11 @@ impl TokenUses {
 
     pub fn last_use(&self, token: &TokenId, created_at_ms: u64) -> LastUse {
         match (self.last_days.get(token.as_str()), self.since) {
+            // Later uses can be missing if the record began again afterward.
+            (Some(day), Some(since)) if *day < since.day() => LastUse::NotSince(since),
             (Some(day), _) => LastUse::On(*day),
             (None, Some(since)) if since.ms() <= created_at_ms => LastUse::Never,
-            (None, Some(since)) => LastUse::NotSince(since.day()),
+            (None, Some(since)) => LastUse::NotSince(since),
             (None, None) => LastUse::Unknown,
         }
     }
@@ -47,12 +49,10 @@ impl TokenUses {
         }
     }
 
-    /// Forgets old uses, and those from before `since`, because later ones may be missing.
     pub fn forget_old(&mut self, now: Timestamp) {
         let oldest = now.day().minus(TOKEN_USE_DAYS).start();
         self.since = self.since.map(|since| since.max(oldest));
-        let first_day = self.since.unwrap_or(oldest).day();
-        self.last_days.retain(|_, day| *day >= first_day);
+        self.last_days.retain(|_, day| *day >= oldest.day());
     }
 }
 
@@ -71,9 +71,9 @@ mod tests {
         uses.forget_old(Day(1005 + TOKEN_USE_DAYS).start());
         assert_eq!(uses.last_use(&used, before), LastUse::On(Day(1005)));
         assert_eq!(uses.last_use(&idle, Day(1005).start().ms()), LastUse::Never);
-        assert_eq!(uses.last_use(&idle, start.start().ms()), LastUse::NotSince(Day(1005)));
+        assert_eq!(uses.last_use(&idle, start.start().ms()), LastUse::NotSince(Day(1005).start()));
 
         uses.forget_old(Day(1006 + TOKEN_USE_DAYS).start());
-        assert_eq!(uses.last_use(&used, before), LastUse::NotSince(Day(1006)));
+        assert_eq!(uses.last_use(&used, before), LastUse::NotSince(Day(1006).start()));
     }
 }

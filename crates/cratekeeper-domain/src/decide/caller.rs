@@ -115,7 +115,7 @@ impl<'a> Caller<'a> {
             return Ok(());
         }
         forbidden(format!(
-            "your {} cannot end {what}, because it lacks some of the same scopes or packages; use a token that has them, or ask an administrator. Every token can revoke itself",
+            "your {} cannot end {what}, because it lacks some of the same scopes or packages; use a token that has them, or ask an administrator",
             held.source,
         ))
     }

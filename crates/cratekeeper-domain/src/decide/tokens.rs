@@ -55,7 +55,7 @@ pub(super) fn issue(
     Ok(vec![issued(issue, scopes)])
 }
 
-/// Gives the maximum lifetime to a token without an expiry. So does a slightly later expiry, because the client has used its own clock.
+/// Gives the maximum lifetime to a token without an expiry. Shortens an expiry that is up to a day later, because clients use their own clocks.
 fn limit_lifetime(issue: &IssueToken, caller: &Caller<'_>) -> Result<IssueToken, Rejection> {
     let Some(latest) = caller.settings.sign_in.latest_expiry_ms(caller.now_ms) else {
         return Ok(issue.clone());
@@ -389,7 +389,7 @@ mod tests {
         let mut registry = registry();
         assert_snapshot!(registry.ask("bob", revoke("alice", "weak")), @"Forbidden: the account `bob` has the role publisher, which does not allow `admin`; ask an administrator");
         assert_snapshot!(registry.ask("alice", revoke("alice", "no such")), @"Missing: `alice` has no token `6ca085ba66502d36`; list the account's tokens to see their IDs");
-        assert_snapshot!(registry.ask_with("alice", "weak", revoke("alice", "alice's token")), @"Forbidden: your token `481ba4019c9d2710` cannot end the token `4d63559a10572d24`, because it lacks some of the same scopes or packages; use a token that has them, or ask an administrator. Every token can revoke itself");
+        assert_snapshot!(registry.ask_with("alice", "weak", revoke("alice", "alice's token")), @"Forbidden: your token `481ba4019c9d2710` cannot end the token `4d63559a10572d24`, because it lacks some of the same scopes or packages; use a token that has them, or ask an administrator");
         assert_snapshot!(registry.ask("root", revoke("alice", "weak")), @r#"account:alice TokenRevoked { token: TokenId("481ba4019c9d2710") }"#);
         assert_snapshot!(registry.ask("root", revoke("alice", "weak")), @"nothing to do");
     }

@@ -37,6 +37,9 @@ pub(super) fn trust(
         must_control_account(trust, account, caller)?;
         sharing::must_leave_crates_of_others(trust, known, caller, view)?;
     }
+    if let (Some(known), Some(account)) = (known, account) {
+        known.must_be_grantable(&trust.scopes, account)?;
+    }
     // The history must show that others share the account, even if the pipeline already names their crates.
     if is_known && shared.is_empty() {
         return Ok(Vec::new());

@@ -251,25 +251,16 @@ impl Access {
         account: &Account,
         expires_at_ms: u64,
     ) -> Result<Grant<'_>, Rejection> {
-        let Some(TrustedJobs { trust, by, since_ms, .. }) = self.trusts.get(trust) else {
+        let Some(known @ TrustedJobs { trust, .. }) = self.trusts.get(trust) else {
             return unauthenticated(format!(
                 "the trusted pipeline `{trust}` of this job was removed; ask an owner of the crate to trust it again"
             ));
         };
 
-        let scopes = account.role.limit(&trust.scopes);
-        let is_of_former_administrator = account.role != Role::Admin
-            && account.demoted_at_ms.is_some_and(|at| *since_ms <= at)
-            && by.as_ref() == Some(&account.login);
-        if is_of_former_administrator && !scopes.iter().all(|it| it.is_for_people()) {
-            return forbidden(format!(
-                "the trusted pipeline `{}` has scopes that `{}` could only grant as an administrator; ask an administrator to replace it",
-                trust.id, account.login,
-            ));
-        }
+        known.must_be_grantable(&trust.scopes, account)?;
         Ok(Grant {
             source: GrantSource::TrustedPipeline(&trust.id),
-            scopes,
+            scopes: account.role.limit(&trust.scopes),
             crates: &trust.crates,
             expires_at_ms: Some(expires_at_ms),
         })
@@ -315,6 +306,26 @@ impl Access {
 }
 
 impl TrustedJobs {
+    /// Rejects scopes that only administrators can grant, if a former one has trusted the pipeline to act as their own `account`.
+    pub(crate) fn must_be_grantable(
+        &self,
+        scopes: &[Scope],
+        account: &Account,
+    ) -> Result<(), Rejection> {
+        let is_of_former_administrator = account.role != Role::Admin
+            && account.demoted_at_ms.is_some_and(|at| self.since_ms <= at)
+            && self.by.as_ref() == Some(&account.login);
+        if !is_of_former_administrator
+            || account.role.limit(scopes).iter().all(|it| it.is_for_people())
+        {
+            return Ok(());
+        }
+        forbidden(format!(
+            "the trusted pipeline `{}` cannot have scopes that `{}` could only grant as an administrator; an administrator must remove it, and trust its jobs again",
+            self.trust.id, account.login,
+        ))
+    }
+
     /// Rejects jobs of a source that has only the name of the trusted one.
     fn check_ids(&self, claims: &Claims) -> Result<(), Rejection> {
         let other = self.ids.iter().find(|(name, id)| claims.get(*name) != Some(*id));

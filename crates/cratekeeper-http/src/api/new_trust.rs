@@ -15,7 +15,7 @@ use cratekeeper_domain::{
 use cratekeeper_services::app::App;
 use extended::{extended, lacking, packages_of_both};
 use former_owners::must_hold_gained_rights;
-pub(crate) use former_owners::must_own_some_package;
+pub(crate) use former_owners::must_own_its_packages;
 use tokio::time::Instant;
 
 use crate::error::ApiError;
@@ -122,7 +122,7 @@ fn must_not_mix_rights(
         packages => format!("`--package '{}' --scope {scopes}`", joined(packages)),
     };
     let sentence = format!(
-        "the trusted pipeline `{}` of these jobs has other rights to other packages, and a pipeline has the same ones to all of them; repeat this with {options}, or remove it first",
+        "the trusted pipeline `{}` of these jobs has other rights to other packages, and a pipeline has the same ones to all of them; repeat this with {options}, remove it first, or ask an administrator",
         trust.id,
     );
     Err(Rejection::conflict(sentence).into())

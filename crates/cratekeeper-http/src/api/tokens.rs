@@ -28,7 +28,7 @@ pub fn to_api(app: &App, account: &Account, token: &Token, uses: &TokenUses) -> 
     let (last_used_on, unused_since) = match uses.last_use(&token.id, token.created_at_ms) {
         LastUse::On(day) => (Some(day), None),
         LastUse::Never => (None, Some(Timestamp(token.created_at_ms))),
-        LastUse::NotSince(day) => (None, Some(day.start())),
+        LastUse::NotSince(time) => (None, Some(time)),
         LastUse::Unknown => (None, None),
     };
     api::Token {
@@ -40,7 +40,8 @@ pub fn to_api(app: &App, account: &Account, token: &Token, uses: &TokenUses) -> 
         created_at: Timestamp(token.created_at_ms),
         expires_at: token.expires_at_ms.map(Timestamp),
         revoked: token.revoked,
-        suspended: account.is_suspended(token, &app.settings.domain.sign_in, app.cluster.time_ms()),
+        suspended: account.disabled
+            || account.is_suspended(token, &app.settings.domain.sign_in, app.cluster.time_ms()),
         last_used_on,
         unused_since,
     }
@@ -103,8 +104,7 @@ pub(crate) async fn issue(
     let crates = patterns.collect::<Result<Vec<_>, _>>()?;
 
     let wanted = new.expires_at.as_deref().map(str::parse::<Timestamp>).transpose()?;
-    let latest = app.settings.domain.sign_in.latest_expiry_ms(app.cluster.time_ms());
-    let expires_at = wanted.into_iter().chain(latest.map(Timestamp)).min();
+    let expires_at = wanted.into_iter().chain(latest_expiry(&app, &caller)?).min();
 
     let text = TokenText::from_random(random_bytes());
     let token = TokenId::from_random(random_bytes());
@@ -123,6 +123,16 @@ pub(crate) async fn issue(
         token: text.as_str().to_owned(),
         expires_at,
     }))
+}
+
+/// Returns how long a new token of the caller can last, if the registry limits lifetimes.
+fn latest_expiry(app: &App, caller: &Caller) -> Result<Option<Timestamp>, ApiError> {
+    let Some(latest) = app.settings.domain.sign_in.latest_expiry_ms(app.cluster.time_ms()) else {
+        return Ok(None);
+    };
+    let held = caller.authenticate()?.expires_at_ms;
+    let held = held.filter(|_| caller.require(Scope::Admin, None).is_err());
+    Ok(Some(Timestamp(held.map_or(latest, |end| end.min(latest)))))
 }
 
 /// Get a token.

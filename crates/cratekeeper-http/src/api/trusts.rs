@@ -16,7 +16,7 @@ use cratekeeper_domain::{
 use cratekeeper_services::app::App;
 use http::Uri;
 
-use crate::api::new_trust::{must_own_some_package, trust_jobs};
+use crate::api::new_trust::{must_own_its_packages, trust_jobs};
 use crate::error::ApiError;
 use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
@@ -164,7 +164,7 @@ fn validate(app: &App, new: NewTrust) -> Result<TrustedPipeline, ApiError> {
 /// Stop trusting a pipeline.
 ///
 /// Its jobs can no longer act as the account, even if they are already running. Needs the scope `admin`, unless the caller has trusted the
-/// pipeline, has its scopes and packages and `change-owners`, and is not a job. If its account owns some of these packages, the caller must own one of them.
+/// pipeline, has its scopes and packages and `change-owners`, and is not a job. The caller must also own those of the packages that its account owns.
 #[utoipa::path(
     delete, path = "/api/v1/trusts/{trust}", operation_id = "remove_trust", tag = "accounts",
     params(("trust" = String, Path, description = "ID of the pipeline, as shown in lists.")),
@@ -188,7 +188,7 @@ pub(crate) async fn remove(
 /// Removes the trusted pipeline with this ID.
 pub async fn distrust(app: &Arc<App>, caller: &Caller, id: &str) -> Result<(), ApiError> {
     let trust = TrustId::parse(id)?;
-    must_own_some_package(app, caller, &trust).await?;
+    must_own_its_packages(app, caller, &trust).await?;
     caller.execute(AccessCommand::DistrustJobs { trust }).await?;
     Ok(())
 }

@@ -290,7 +290,9 @@ impl Caller {
         let krate = krate_at(parts.uri.path());
         let found = find_reader(app, &sent, krate.as_ref()).await;
         match Caller::from_lookup(found.map_err(CredentialError::Unknown), parts, app) {
-            Ok(caller) => Ok(Some(caller).filter(|caller| caller.authenticate().is_ok())),
+            Ok(caller) => Ok(Some(caller).filter(|it| {
+                it.authenticate().is_ok() && (it.token().is_none() || it.may_sign_in())
+            })),
             Err(error) if error.kind() == ErrorKind::Unauthenticated => Ok(None),
             Err(error) => Err(error),
         }
@@ -300,6 +302,11 @@ impl Caller {
     pub async fn with_token(app: &Arc<App>, token: &TokenText) -> Result<Caller, ApiError> {
         let caller = Caller::with_issued(app, token).await?;
         caller.authenticate()?;
+        if let Some(id) = caller.token() {
+            app.authentication.token_uses.note(id, caller.time_ms);
+            // The line of such a request names no caller.
+            tracing::info!(login = %caller.account.login, token = %id, "a form has presented a token");
+        }
         Ok(caller)
     }
 

@@ -437,7 +437,7 @@ pub(super) struct Registry {
     /// token and recovered ones are exempt.
     pub(super) token_days_max: u64,
     /// Whether to record which people have downloaded which version, and when tokens were last used. With `false`, only the jobs of trusted
-    /// pipelines are recorded with a name. What is already recorded stays.
+    /// pipelines are recorded with a name. What is already recorded stays, but lists omit the earlier uses of tokens.
     pub(super) record_people: bool,
     /// Other index URLs of this registry, such as that of a registry whose crates you have imported. Published manifests may contain them, and
     /// the nodes also serve the index there.

@@ -35,7 +35,8 @@ pub(super) fn new_app(
     let downloaded_by =
         Arc::new(DownloadedBy::resume(store.downloader_records(), &settings.data_dir));
     downloaded_by.answer_nodes(cluster);
-    let token_uses = TokenUseLog::new(store.token_use_records(), http.record_people);
+    let token_uses =
+        TokenUseLog::new(store.token_use_records(), http.record_people, &settings.data_dir);
     Arc::new(App {
         downloads,
         downloaded_by,

@@ -45,6 +45,14 @@ impl Rights {
         roles: &RoleGroups,
     ) -> Option<Rights> {
         let mut groups = person.groups.as_deref().map(with_names);
+        if groups.is_none()
+            && !person.has_more_groups
+            && groups_before.is_empty()
+            && !roles.give_roles()
+        {
+            // The person has nothing from a group that the provider could confirm.
+            groups = Some(Vec::new());
+        }
         let mut role = roles.role(groups.as_deref().unwrap_or_default());
         if person.has_more_groups {
             role = role_before.map_or(role, |before| before.max(role));
@@ -134,5 +142,22 @@ mod tests {
         assert_eq!(rights(before, None, true), Some((None, Role::Publisher, true)));
         assert_eq!(rights(before, None, false), None);
         assert_eq!(rights(None, None, false), Some((None, Role::Reader, false)));
+    }
+
+    #[test]
+    fn missing_groups_lock_nobody_out_where_groups_give_nothing() {
+        let roles = RoleGroups { admins: Vec::new(), publishers: Vec::new() };
+        let person = Person {
+            issuer: String::new(),
+            subject: String::new(),
+            login: None,
+            groups: None,
+            has_more_groups: false,
+        };
+
+        let rights = Rights::of(&person, BTreeSet::new(), Some(Role::Publisher), &roles);
+        assert_eq!(rights.map(|it| it.role), Some(Role::Reader));
+        let in_team = BTreeSet::from(["platform".to_owned()]);
+        assert_eq!(Rights::of(&person, in_team, None, &roles), None);
     }
 }

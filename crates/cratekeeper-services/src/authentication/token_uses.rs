@@ -2,6 +2,8 @@
 //! write changes nothing. Only the first use of a day causes a write.
 
 use std::collections::HashMap;
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -13,6 +15,8 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 const RECORD: &str = "days.json";
+/// In the data directory. A node that stops during an outage of the store could not share its uses.
+const OWN_FILE: &str = "token-uses.json";
 /// Minimum time between two writes of a node.
 const PAUSE: Duration = Duration::from_secs(5);
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(30);
@@ -24,12 +28,31 @@ pub struct TokenUseLog {
     is_enabled: bool,
     /// What this node has seen. It forgets a use when its day is over and the record has it.
     own: RwLock<HashMap<TokenId, Day>>,
+    own_file: PathBuf,
     changed: Notify,
 }
 
 impl TokenUseLog {
-    pub fn new(records: RecordStore, is_enabled: bool) -> TokenUseLog {
-        TokenUseLog { records, is_enabled, own: RwLock::default(), changed: Notify::new() }
+    pub fn new(records: RecordStore, is_enabled: bool, data_dir: &Path) -> TokenUseLog {
+        let (own_file, changed) = (data_dir.join(OWN_FILE), Notify::new());
+        let saved: TokenUses =
+            serde_json::from_slice(&fs::read(&own_file).unwrap_or_default()).unwrap_or_default();
+        let parsed =
+            saved.last_days.iter().filter_map(|(id, day)| Some((TokenId::parse(id).ok()?, *day)));
+        TokenUseLog { records, is_enabled, own: RwLock::new(parsed.collect()), own_file, changed }
+    }
+
+    /// Saves this node's last uses for its next start.
+    pub async fn save_own(&self) {
+        let mut uses = TokenUses::UNKNOWN;
+        uses.merge(self.own.read().iter().filter(|_| self.is_enabled));
+        if uses.last_days.is_empty() {
+            return;
+        }
+        let bytes = serde_json::to_vec(&uses).unwrap_or_default();
+        if let Err(error) = tokio::fs::write(&self.own_file, bytes).await {
+            tracing::warn!(%error, "cannot save when tokens were used");
+        }
     }
 
     /// Notes that a valid token is being used. Never waits for the store.
@@ -74,11 +97,25 @@ impl TokenUseLog {
         let Some(record) = self.records.get(RECORD).await? else {
             return Ok((TokenUses::UNKNOWN, None));
         };
-        Ok((serde_json::from_slice(&record.bytes).unwrap_or_default(), Some(record.stamp)))
+        let uses = serde_json::from_slice(&record.bytes).inspect_err(|error| {
+            tracing::warn!(%error, "the record of when tokens were used is corrupt, so it begins again");
+        });
+        Ok((uses.unwrap_or_default(), Some(record.stamp)))
     }
 
-    /// Never returns. It reads the record again after each write, because some stores let concurrent writes overwrite each other.
+    /// Never returns.
     pub async fn keep_sharing(&self, cluster: &Cluster) {
+        let upgrade = async {
+            while !cluster.feature_level().is_ok_and(|it| it >= Feature::TOKEN_USES.level) {
+                sleep(PAUSE).await;
+            }
+            self.changed.notify_one();
+        };
+        tokio::join!(upgrade, self.share_changes(cluster));
+    }
+
+    /// Reads the record again after each write, because some stores let concurrent writes overwrite each other.
+    async fn share_changes(&self, cluster: &Cluster) {
         loop {
             self.changed.notified().await;
             match self.share(cluster).await {

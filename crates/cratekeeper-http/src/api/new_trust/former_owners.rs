@@ -37,12 +37,17 @@ pub(super) async fn must_hold_gained_rights(
     };
 
     let person = current_account(app, caller)?;
-    let gains_membership = gains_membership(&access, &account, &person, known.as_ref(), trust);
     let (wanted, visibility) = (trust.clone(), visibility_for(app, Some(caller)));
-    let gains_package = read_blocking(app, move |app| {
-        for package in packages_of(app, &account)?.difference(&packages_of(app, &person)?) {
-            if changes_more(known.as_ref(), &wanted, package)
-                || (reads_more(known.as_ref(), &wanted, package)
+    let gains_rights = read_blocking(app, move |app| {
+        let (known, own) = (known.as_ref(), packages_of(app, &person)?);
+        if !known.is_some_and(|known| only_adds(known, &wanted, &own))
+            && gains_membership(&access, &account, &person, known, &wanted)
+        {
+            return Ok(true);
+        }
+        for package in packages_of(app, &account)?.difference(&own) {
+            if changes_more(known, &wanted, package)
+                || (reads_more(known, &wanted, package)
                     && !app.cluster.can_see_package(&visibility, package)?)
             {
                 return Ok(true);
@@ -50,7 +55,7 @@ pub(super) async fn must_hold_gained_rights(
         }
         Ok(false)
     });
-    if gains_membership || gains_package.await? {
+    if gains_rights.await? {
         // The packages may be hidden from the caller.
         return Err(ApiError::forbidden(format!(
             "the account `{login}` owns or reads packages that you do not, so these jobs would gain rights that you lack; ask an administrator"
@@ -59,8 +64,8 @@ pub(super) async fn must_hold_gained_rights(
     Ok(())
 }
 
-/// Rejects the removal of a pipeline that publishes only packages of others.
-pub(crate) async fn must_own_some_package(
+/// Rejects the removal of a pipeline that publishes packages that the caller does not own.
+pub(crate) async fn must_own_its_packages(
     app: &Arc<App>,
     caller: &Caller,
     id: &TrustId,
@@ -84,11 +89,11 @@ pub(crate) async fn must_own_some_package(
     let is_of_others = read_blocking(app, move |app| {
         let mut packages = packages_of(app, &account)?;
         packages.retain(|package| names(&trust, package));
-        Ok(!packages.is_empty() && packages.is_disjoint(&packages_of(app, &person)?))
+        Ok(!packages.is_subset(&packages_of(app, &person)?))
     });
     if is_of_others.await? {
         return Err(ApiError::forbidden(format!(
-            "cannot remove the trusted pipeline `{id}`: you no longer own its packages; ask an administrator"
+            "cannot remove the trusted pipeline `{id}`: you do not own all packages that it publishes. Remove its account from the owners of your packages, or ask an administrator"
         )));
     }
     Ok(())
@@ -102,6 +107,18 @@ fn current_account(app: &App, caller: &Caller) -> Result<Arc<Account>, ApiError>
 
 fn packages_of(app: &App, account: &Account) -> Result<BTreeSet<PackageId>, ApiError> {
     Ok(BTreeSet::from_iter(app.cluster.packages_of(account)?.ok_or_else(not_prepared)?))
+}
+
+/// Returns whether the pipeline keeps its scopes, and gains nothing but some of these packages.
+fn only_adds(
+    known: &TrustedPipeline,
+    trust: &TrustedPipeline,
+    packages: &BTreeSet<PackageId>,
+) -> bool {
+    let mut added = trust.crates.iter().filter(|it| !known.crates.contains(it));
+    known.scopes == trust.scopes
+        && !trust.crates.is_empty()
+        && added.all(|it| it.package().is_some_and(|id| packages.contains(&id)))
 }
 
 /// Returns whether the jobs would gain something from a read permission or a team that has `account`, but not `person`.
