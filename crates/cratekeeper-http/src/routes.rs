@@ -46,6 +46,7 @@ pub fn quick_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(package::list::search))
         .routes(routes!(package::history::list))
         .routes(routes!(package::last_downloads::show))
+        .routes(routes!(package::prune_plan::show))
         .routes(routes!(package::import::name::show))
         .routes(routes!(cluster::status))
         .routes(routes!(setup::show))

@@ -124,6 +124,7 @@ impl Registry {
             "/api/v1/package/history?id=image:",
             "/api/v1/package/last-downloads?id=image:",
             "/api/v1/package/owners?id=image:",
+            "/api/v1/package/prune-plan?id=image:",
         ] {
             let ask = async |name: &str| -> (u16, String) {
                 let answer = client.get(&format!("{path}{name}")).await;
