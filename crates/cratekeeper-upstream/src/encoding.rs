@@ -7,7 +7,7 @@ use bytes::Bytes;
 use flate2::write::MultiGzDecoder;
 use futures::TryStreamExt;
 use futures::stream::try_unfold;
-use reqwest::header::{CONTENT_ENCODING, HeaderMap};
+use reqwest::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderMap};
 
 use crate::client::header;
 use crate::fault::Fault;
@@ -30,8 +30,14 @@ struct Unpacking {
 /// Returns whether a response has other bytes than the file at this path. Fails for an unknown encoding.
 pub(crate) fn is_packed(headers: &HeaderMap, path: &str) -> Result<bool, Fault> {
     let ending = path.rsplit('.').next().unwrap_or_default().to_ascii_lowercase();
-    match header(headers, CONTENT_ENCODING).unwrap_or_default().to_ascii_lowercase().as_str() {
-        "gzip" | "x-gzip" => Ok(!GZIP_ENDINGS.contains(&ending.as_str())),
+    let encodings = header(headers, CONTENT_ENCODING).unwrap_or_default().to_ascii_lowercase();
+    let is_gzip_itself = GZIP_ENDINGS.contains(&ending.as_str())
+        || path.contains("by-hash/")
+        || header(headers, CONTENT_TYPE).is_some_and(|it| it.ends_with("gzip"));
+    // Apache also labels `a.tar.gz.sha256`, because it looks at each ending.
+    let is_mislabeled = path.contains(".gz.") || path.contains(".tgz.");
+    match encodings.split(',').next().unwrap_or_default().trim() {
+        "gzip" | "x-gzip" => Ok(!is_gzip_itself && !is_mislabeled),
         name @ ("br" | "zstd" | "deflate") if !name.starts_with(&ending) => {
             Err(Fault::Unusable(format!(
                 "the upstream compresses the file with `{name}`, although no request asks for that"

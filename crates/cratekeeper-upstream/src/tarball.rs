@@ -77,7 +77,9 @@ impl Upstream {
 
     /// Like [`Upstream::transfer`], for the file at `path`, which the upstream may have compressed.
     pub(crate) fn transfer_file(&self, answer: Answer, path: &str) -> Result<Transfer, Fault> {
-        let must_unpack = is_packed(answer.response.headers(), path)?;
+        // `download` can redirect to `tool.tar.gz`.
+        let (headers, last) = (answer.response.headers(), answer.response.url().path());
+        let must_unpack = is_packed(headers, path)? && is_packed(headers, last)?;
         let transfer = self.transfer(answer)?;
         if !must_unpack {
             return Ok(transfer);

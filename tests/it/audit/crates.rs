@@ -249,7 +249,7 @@ async fn what_the_mirror_refuses_as_an_attack_is_a_finding() {
     Cargo.lock: 1 package; 1 is refused by the mirror
     SEVERITY  PACKAGE     HAS    FIXED IN      ADVISORIES
     critical  cargo worm  1.0.0  no known fix  DENIED-336e139d6b
-    Note: The mirror refuses cargo worm 1.0.0, because an administrator has denied it: it steals tokens.
+    Note: The mirror refuses cargo worm 1.0.0, because an administrator has denied it.
     ");
 
     cluster.cli("policy deny crates-io/worm@1.0.0 --undo").ok().await;

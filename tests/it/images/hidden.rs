@@ -131,7 +131,8 @@ impl Registry {
                 (answer.status, answer.without_unique_parts().replace(HIDDEN, FREE))
             };
             let (hidden, free) = (ask(HIDDEN).await, ask(FREE).await);
-            assert_eq!((hidden.0, &hidden), (404, &free), "{path}");
+            let status = if path.contains("prune-plan") { 200 } else { 404 };
+            assert_eq!((hidden.0, &hidden), (status, &free), "{path}");
         }
         self.assert_pages_hide_it(token).await;
     }

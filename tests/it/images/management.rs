@@ -122,7 +122,7 @@ async fn pruning_spares_the_newest_tags() {
     let prune = ["package", "prune", "image:platform/*", "--tags", "git-*"];
     let rule = ["--keep", "2", "--dry-run"];
     let planned = cluster.cli(&[&prune[..], &rule].concat()).ok().await;
-    assert!(planned.contains("stays: `v1` does not match"), "{planned}");
+    assert!(planned.contains("stays: is the highest version"), "{planned}");
     assert!(planned.contains("1 of 4 manifests would be removed"), "{planned}");
     let rule = ["--keep", "0", "--unpulled", "30d"];
     let planned = cluster.cli(&[&prune[..], &rule].concat()).ok().await;

@@ -221,7 +221,7 @@ async fn only_with_a_kind_cleaning_deletes_what_the_upstream_has_deleted() {
     }
 
     let kept = admin.get("/upstream/vendor/deleted_1.deb").await;
-    assert_eq!(kept.text(), "deleted_1.deb");
+    assert_eq!(kept.text(), "deleted_1.deb\0");
     get(admin, "deleted_1.deb").await.expect_status(502);
-    assert_eq!(get(admin, "same_1.deb").await.text(), "same_1.deb");
+    assert_eq!(get(admin, "same_1.deb").await.text(), "same_1.deb\0");
 }

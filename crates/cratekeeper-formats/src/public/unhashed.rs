@@ -63,9 +63,13 @@ fn is_unexpected_page(name: &str, beginning: &[u8], is_html: bool) -> bool {
     let is_misplaced = match name.rsplit_once('.').map_or("", |(_, ending)| ending) {
         "html" | "htm" | "xhtml" => return false,
         "pom" => is_text && !rest.is_empty() && !rest.starts_with('<'),
+        "module" => is_text && !rest.is_empty() && !rest.starts_with('{'),
         "xml" | "svg" => false,
         "deb" | "rpm" | "apk" | "gz" | "tgz" | "xz" | "zst" | "bz2" | "zip" | "whl" | "jar"
-        | "aar" | "war" | "ear" => is_text && (is_html || !rest.is_empty()),
+        | "aar" | "war" | "ear" => {
+            // An executable JAR begins with a script.
+            is_text && !rest.starts_with("#!") && (is_html || !rest.is_empty())
+        }
         // Some servers send every file as `text/html`, so the content must agree.
         _ => is_html && is_text && rest.starts_with('<') && !text.contains("<?"),
     };

@@ -227,7 +227,8 @@ impl<'a> ManifestGraph<'a> {
             protection:
                 (manifest.kept.as_deref().map(StayReason::Kept))
                     .or((is_highest && !manifest.is_expendable).then_some(StayReason::Highest))
-                    .or(describes_unknown.then_some(StayReason::UnknownSubject))
+                    .or((describes_unknown && !manifest.is_expendable)
+                        .then_some(StayReason::UnknownSubject))
                     .or((manifest.tags.len() > TAGS_PER_REMOVAL_MAX)
                         .then_some(StayReason::TooManyTags)),
         }

@@ -193,7 +193,7 @@ impl Gap {
             Gap::Dependencies => ("unreadable_list", "The versions of direct dependencies cannot be read from blob storage. Ask again in a moment.".to_owned()),
             Gap::TooManyPackages => ("unreadable_list", "The SBOMs of all platforms together are too large. Audit this platform by its digest.".to_owned()),
             Gap::Empty(Some(SbomOrigin::Worker)) => ("empty_list", "The worker's SBOM is empty. Keep the package database in the image. For a Rust program, upload its `Cargo.lock` with `cratekeeper sbom upload`.".to_owned()),
-            Gap::RustPrograms(paths) => ("unlisted_program", format!("No SBOM has the crates in {paths}. Upload the `Cargo.lock` with `cratekeeper sbom upload`, or build with `cargo auditable`.")),
+            Gap::RustPrograms(paths) => ("unlisted_program", format!("No SBOM has the crates in {paths}. Upload the `Cargo.lock` with `cratekeeper sbom upload`, or build with `cargo auditable`. For a program that you did not build, dismiss `unchecked`.")),
             Gap::Empty(origin) => ("empty_list", format!("{} is empty.", list(*origin))),
             Gap::NothingComparable(origin) => ("empty_list", format!("{} has no package that can be compared with advisories.", list(*origin))),
             Gap::UncheckedKind(kind) if kind.is_empty() => ("unchecked_entries", "Most entries of an SBOM have no package URL, or come from no registry.".to_owned()),

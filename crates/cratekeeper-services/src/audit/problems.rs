@@ -149,7 +149,7 @@ impl<'a> Examiner<'a> {
             let key = (Format::Crate, registry, name.to_owned(), dependency.req.clone());
             if !self.decided.contains_key(&key) {
                 let mut concern = self.problem_of(dependency)?.map(|it| self.concern(&key, it));
-                if let Some(other) = concern.as_mut().filter(|it| it.findings.is_empty()) {
+                if let Some(other) = concern.as_mut().filter(|it| !it.problem.is_malware()) {
                     other.findings.extend(self.refusal_of_all(dependency)?.map(Arc::new));
                 }
                 self.decided.insert(key.clone(), concern.map(Arc::new));

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
-    AdvisoryKind, Checksum, Format, PublicAdvisory, Rule, Severity, StreamId, UpstreamCrateId,
-    Version,
+    AdvisoryKind, CRATES_IO, Checksum, Format, PublicAdvisory, Rule, Severity, StreamId,
+    UpstreamCrateId, Version,
 };
 use cratekeeper_formats::sbom::Component;
 
@@ -35,9 +35,11 @@ pub(super) fn refusal_of(app: &App, component: &Component) -> Result<Option<Find
 
     let mut rule = None;
     if let (Format::Crate, Ok(version)) = (format, Version::parse(text)) {
-        for krate in app.mirrors.all().filter_map(|it| it.krate(&name.to_ascii_lowercase())) {
+        if let Some(krate) =
+            app.mirrors.of(CRATES_IO).and_then(|it| it.krate(&name.to_ascii_lowercase()))
+        {
             let is_removed = removed_versions(app, &krate)?.contains(&version);
-            rule = rule.or(policy.about(&krate).refusing_as_attack(&version, is_removed, now_ms));
+            rule = policy.about(&krate).refusing_as_attack(&version, is_removed, now_ms);
         }
     } else if let Some((_, id)) = app.mirrors.public_id(format, name) {
         let is_removed = cluster.is_public_version_removed(&id, text)?;
@@ -61,12 +63,10 @@ fn removed_versions(app: &App, krate: &UpstreamCrateId) -> Result<Arc<[Version]>
 }
 
 fn finding(format: Format, component: &Component, rule: &Rule) -> Finding {
-    let (prefix, summary) = match &rule.reason {
-        _ if rule.is_about_removals() => {
-            ("REMOVED", "its registry has removed it, which usually means malware".to_owned())
-        }
-        Some(reason) => ("DENIED", format!("an administrator has denied it: {reason}")),
-        None => ("DENIED", "an administrator has denied it".to_owned()),
+    // Not every reader may see the reason of a denial.
+    let (prefix, summary) = match rule.is_about_removals() {
+        true => ("REMOVED", "its registry has removed it, which usually means malware"),
+        false => ("DENIED", "an administrator has denied it"),
     };
     // Dismissals and reports store the ID, so it may never change.
     let hash =
@@ -79,7 +79,7 @@ fn finding(format: Format, component: &Component, rule: &Rule) -> Finding {
         kind: AdvisoryKind::Vulnerable,
         severity: Some(Severity::Critical),
         is_unimportant: false,
-        summary,
+        summary: summary.to_owned(),
         weaknesses: Vec::new(),
         ranges: Vec::new(),
     };

@@ -41,6 +41,10 @@ impl MissedFiles {
             let deleted = if rest == ".wh..opq" { "" } else { rest };
             (self.deleted).insert(path.with_file_name(deleted), self.layer);
         } else if let Some(original) = target.and_then(normalized) {
+            // Cargo links each program to `deps`, which a later layer often deletes.
+            if self.programs.contains_key(&original) {
+                self.programs.insert(path.clone(), self.layer);
+            }
             let text = path.to_string_lossy();
             if DESCRIPTIONS.iter().any(|ending| text.ends_with(ending)) {
                 self.links.insert(path.clone(), (original, self.layer));

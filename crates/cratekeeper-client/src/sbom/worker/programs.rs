@@ -17,9 +17,11 @@ const PACKAGE_FOLDERS: [&str; 2] = ["node_modules", "gems"];
 /// Reads as much of the file as necessary. Libraries do not count, because interpreters such as Ruby contain some Rust.
 pub(super) fn is_rust_program(path: &Path, file: &mut impl Read) -> io::Result<bool> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let is_library =
-        name.split('.').skip(1).any(|it| ["so", "node", "o", "ko", "debug"].contains(&it));
-    if is_library || path.iter().any(|folder| PACKAGE_FOLDERS.iter().any(|it| folder == *it)) {
+    let is_library = name.contains(".so.")
+        || [".so", ".node", ".o", ".ko", ".debug"].iter().any(|it| name.ends_with(it));
+    if is_library
+        || path.iter().rev().skip(1).any(|folder| PACKAGE_FOLDERS.iter().any(|it| folder == *it))
+    {
         return Ok(false);
     }
 

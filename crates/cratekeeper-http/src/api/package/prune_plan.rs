@@ -54,7 +54,8 @@ pub(crate) async fn show(
     let visibility = visibility_for(&app, Some(&caller));
     let visible = visibility.clone();
     let finding = read_blocking(&app, move |app| {
-        let prefix = pattern.as_str().trim_end_matches('*');
+        let canonical = pattern.canonical();
+        let prefix = canonical.trim_end_matches('*');
         let mut ids = app.cluster.packages_below(prefix, &visible)?.ok_or_else(not_prepared)?;
         ids.retain(|id| id.format() != Format::Crate && pattern.matches(id));
         Ok(ids)

@@ -76,16 +76,18 @@ impl PublicMirror {
         let head = asking.await.ok()??;
         // Servers of one upstream can have different dates for the same content.
         let is_same = (head.modified_ms.is_some()
-            && head.modified_ms == date_of_version(&known.version))
+            && head.modified_ms == date_of_version(&known.version)
+            && head.bytes.is_none_or(|it| it == 0 || it == known.bytes))
             || self.receive_fixed(id, &GrowingFile::unread()).await.ok()?.checksum
                 == known.checksum;
 
         let mut replaced = state.replaced.lock();
         if is_same {
             replaced.remove(id);
-        } else if replaced.len() < REPLACED_MAX
-            && replaced.insert(id.clone(), known.checksum).is_none()
-        {
+        } else if !replaced.contains_key(id) {
+            if replaced.len() < REPLACED_MAX {
+                replaced.insert(id.clone(), known.checksum);
+            }
             self.measures.anomalies(Anomaly::Changed, 1);
             tracing::warn!(upstream = %self.name, path, "an upstream has replaced a fixed file; clients still get the old one");
         }

@@ -26,7 +26,9 @@ pub(super) fn add_inner(
         let Some(version) = versions.get_mut(&folder) else { continue };
         for part in read(&inner)? {
             version.restored_on = version.restored_on.max(Some(part.used_on()));
-            version.kept = version.kept.take().or(part.kept);
+            // The reason could reveal a hidden package.
+            version.kept =
+                version.kept.take().or(part.kept.map(|_| "one of its folders is kept".to_owned()));
         }
     }
     Ok(())
@@ -45,13 +47,24 @@ pub(super) fn add_outer(
     let (mut numbered, mut is_removed) = (None, false);
     for (at, &folder) in parts.iter().enumerate().skip(1) {
         let Ok(outer) = PackageId::new(Format::File, &parts[..at].join("/")) else { continue };
-        let package = app.cluster.package_parts(&outer, &[PackagePart::Mark(folder)])?;
+        let package =
+            app.cluster.package_parts(&outer, &[PackagePart::Mark(folder), PackagePart::Keeps])?;
         let path = Some(parts[..=at].join("/"));
+        let is_kept = package.as_ref().is_some_and(|it| it.keeps.contains_key(folder));
         match package.as_ref().and_then(|it| it.versions.get(folder)).map(|it| it.mark) {
             Some(Mark::Removed) => is_removed = true,
+            Some(_) if is_kept => {
+                for release in releases.iter_mut() {
+                    release.kept.get_or_insert("the version around it is kept".to_owned());
+                }
+            }
+            // `fw/pump/readme.txt` makes `pump` a version, but must not keep `fw/pump/2.1.0` forever.
             Some(_) => {
-                releases.iter_mut().for_each(|it| it.folder_of.clone_from(&path));
-                return Ok(());
+                for release in
+                    releases.iter_mut().filter(|it| is_numbered(folder) || is_word(&it.name))
+                {
+                    release.folder_of.clone_from(&path);
+                }
             }
             None if is_numbered(folder) => numbered = path,
             None => {}
@@ -60,7 +73,7 @@ pub(super) fn add_outer(
 
     // `linux` is not an older version of `windows`.
     for release in releases.iter_mut().filter(|it| !is_removed && is_word(&it.name)) {
-        release.folder_of.clone_from(&numbered);
+        release.folder_of = release.folder_of.take().or(numbered.clone());
     }
     Ok(())
 }

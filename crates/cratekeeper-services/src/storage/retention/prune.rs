@@ -22,6 +22,7 @@ use super::inventory::Inventory;
 use crate::app::App;
 
 const SEE_FORCE: &str = "(see --force)";
+const NOT_KNOWN: &str = "its last downloads are not known at the moment";
 
 /// Each plan needs a thread, and can read all packages of a format.
 static TURNS: Semaphore = Semaphore::const_new(2);
@@ -133,7 +134,12 @@ impl Pruning<'_> {
         let (first, uses) = (&all[unit.releases[0]], &self.basis.uses);
         let day = match unit.fate {
             RetentionOutcome::Stays(reason) => return Some(explain(id.format(), first, reason)),
-            RetentionOutcome::Goes { day, .. } => self.request.spares_used.then_some(day)?,
+            RetentionOutcome::Goes { day, .. } if self.request.spares_used => day,
+            RetentionOutcome::Goes { .. } => {
+                let spares_pulled = id.format() == Format::Image && self.request.rule.keep > 0;
+                let is_unknown = spares_pulled && !self.request.is_forced && uses.unknown.is_some();
+                return is_unknown.then(|| format!("{NOT_KNOWN} {SEE_FORCE}"));
+            }
         };
 
         if uses.today < day {
@@ -144,7 +150,7 @@ impl Pruning<'_> {
             };
             Some(format!("was {verb} on {}", Day(unit.used_on)))
         } else if uses.unknown.is_some() {
-            Some("its last downloads are not known at the moment".to_owned())
+            Some(NOT_KNOWN.to_owned())
         } else {
             let is_unknown = uses.today <= uses.known_since + self.request.rule.unused_days;
             is_unknown
@@ -181,8 +187,11 @@ impl Pruning<'_> {
 
 fn drop_safeguards(release: &mut ReleaseFacts) {
     release.is_expendable = true;
-    (release.pulled_on, release.pulled_alone_on, release.restored_on) = (None, None, None);
-    release.folder_of = None;
+    (release.pulled_on, release.pulled_alone_on, release.folder_of) = (None, None, None);
+    // Only images lose tags. Other restores, and the uses of folders, still count.
+    if release.name.starts_with("sha256:") {
+        release.restored_on = None;
+    }
 }
 
 /// Words a reason for someone who has typed options instead of a rule.
