@@ -11,7 +11,6 @@ mod list_objects;
 mod older_node;
 mod osv_scanner;
 mod overview;
-mod programs;
 mod real_tools;
 mod recalls;
 mod surveys;

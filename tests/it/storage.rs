@@ -2,7 +2,6 @@
 
 pub(crate) mod calendar;
 mod dependencies;
-mod folders;
 pub(crate) mod mishaps;
 mod pages;
 pub(crate) mod promise;

@@ -191,7 +191,10 @@ impl S3Server {
 
     /// Returns how many bytes the server has read from files.
     pub fn bytes_read(&self) -> usize {
-        self.process.as_ref().expect("the server was not killed").bytes_read()
+        let pid = self.process.as_ref().expect("the server was not killed").pid();
+        let counters = fs::read_to_string(format!("/proc/{pid}/io")).expect("it runs");
+        let read = counters.lines().find_map(|line| line.strip_prefix("rchar: ")?.parse().ok());
+        read.expect("Linux counts reads")
     }
 
     /// Kills the server with SIGKILL.

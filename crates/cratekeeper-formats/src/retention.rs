@@ -4,6 +4,7 @@ mod candidates;
 mod manifests;
 mod outcome;
 mod planner;
+pub mod prune;
 mod release;
 pub mod rules_file;
 mod tags;

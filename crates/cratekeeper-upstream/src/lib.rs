@@ -12,7 +12,6 @@ mod config_json;
 mod connections;
 mod documents;
 mod downloads;
-mod encoding;
 mod fault;
 mod health;
 mod hosts;

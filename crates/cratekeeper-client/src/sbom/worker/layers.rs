@@ -8,8 +8,7 @@ use std::path::PathBuf;
 use anyhow::{Context, ensure};
 use flate2::bufread::MultiGzDecoder;
 
-use super::missed_files::MissedFiles;
-use super::programs::is_rust_program;
+use super::hard_links::HardLinks;
 
 /// Maximum size of all layers, both packed and unpacked.
 pub(super) const GIB_MAX: u64 = 16;
@@ -25,7 +24,7 @@ struct Count {
     bytes: Cell<u64>,
     /// Reading fails when `bytes` exceeds this.
     allowed_bytes: Cell<u64>,
-    missed: RefCell<MissedFiles>,
+    links: RefCell<HardLinks>,
 }
 
 struct CountingReader<'a> {
@@ -33,17 +32,15 @@ struct CountingReader<'a> {
     count: &'a Count,
 }
 
-/// Fails if the layers exceed a limit, if one is not an archive, or if syft would miss packages. Returns the paths of the Rust programs.
-pub(super) fn check(layers: &[PathBuf]) -> anyhow::Result<Vec<String>> {
+/// Fails if the layers exceed a limit, if one is not an archive, or if syft would miss packages.
+pub(super) fn check(layers: &[PathBuf]) -> anyhow::Result<()> {
     let count = Count::default();
     for (number, layer) in (1..).zip(layers) {
         let packed = BufReader::new(File::open(layer)?);
         let counted = count.add(packed);
         counted.with_context(|| format!("cannot read layer {number}"))?;
     }
-    let missed = count.missed.into_inner();
-    missed.check()?;
-    Ok(missed.programs())
+    count.links.into_inner().check()
 }
 
 impl Count {
@@ -57,8 +54,8 @@ impl Count {
         };
         let mut archive = tar::Archive::new(CountingReader { unpacked, count: self });
 
-        let mut missed = self.missed.borrow_mut();
-        missed.start_layer();
+        let mut links = self.links.borrow_mut();
+        links.start_layer();
         self.allow(0)?;
         for entry in archive.entries()? {
             self.files.set(self.files.get() + 1);
@@ -67,13 +64,9 @@ impl Count {
             let mut file = entry?;
             let is_hard_link = file.header().entry_type().is_hard_link();
             let target = file.link_name()?.filter(|_| is_hard_link).map(PathBuf::from);
-            let path = file.path()?.into_owned();
-            missed.add(&path, target.as_deref());
+            links.add(&file.path()?, target.as_deref());
             if file.size() > 0 {
                 self.allow(file.size())?;
-                if is_rust_program(&path, &mut file)? {
-                    missed.add_program(&path);
-                }
                 io::copy(&mut file, &mut io::sink())?;
             }
             self.allow(0)?;

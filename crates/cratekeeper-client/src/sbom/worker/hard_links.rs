@@ -1,5 +1,4 @@
-//! Follows the files that syft would miss through the layers: Rust programs, and hard links. It follows those like symbolic ones, which lead nowhere if a later
-//! layer deletes their target.
+//! Finds packages that syft would miss. It follows a hard link like a symbolic one, which leads nowhere if a later layer deletes its target.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
@@ -12,17 +11,15 @@ const DESCRIPTIONS: [&str; 4] = ["/package.json", "/METADATA", "/PKG-INFO", ".ja
 const PATH_BYTES_MAX: usize = 512;
 
 #[derive(Default)]
-pub(super) struct MissedFiles {
+pub(super) struct HardLinks {
     layer: usize,
     /// The target of each link, and its layer.
     links: BTreeMap<PathBuf, (PathBuf, usize)>,
-    /// The layer of each Rust program.
-    programs: BTreeMap<PathBuf, usize>,
     /// The last layer that has deleted each path.
     deleted: BTreeMap<PathBuf, usize>,
 }
 
-impl MissedFiles {
+impl HardLinks {
     pub(super) fn start_layer(&mut self) {
         self.layer += 1;
     }
@@ -33,7 +30,6 @@ impl MissedFiles {
             return;
         };
         self.links.remove(&path);
-        self.programs.remove(&path);
 
         let file_name = path.file_name().unwrap_or_default().to_string_lossy();
         if let Some(rest) = file_name.strip_prefix(".wh.") {
@@ -41,26 +37,11 @@ impl MissedFiles {
             let deleted = if rest == ".wh..opq" { "" } else { rest };
             (self.deleted).insert(path.with_file_name(deleted), self.layer);
         } else if let Some(original) = target.and_then(normalized) {
-            // Cargo links each program to `deps`, which a later layer often deletes.
-            if self.programs.contains_key(&original) {
-                self.programs.insert(path.clone(), self.layer);
-            }
             let text = path.to_string_lossy();
             if DESCRIPTIONS.iter().any(|ending| text.ends_with(ending)) {
                 self.links.insert(path.clone(), (original, self.layer));
             }
         }
-    }
-
-    /// Notes that the last entry is a Rust program.
-    pub(super) fn add_program(&mut self, name: &Path) {
-        self.programs.extend(normalized(name).map(|path| (path, self.layer)));
-    }
-
-    /// Returns the absolute paths of the Rust programs that no layer has deleted or replaced.
-    pub(super) fn programs(&self) -> Vec<String> {
-        let left = self.programs.iter().filter(|(path, layer)| !self.is_deleted(path, **layer));
-        left.map(|(path, _)| format!("/{}", path.display())).collect()
     }
 
     /// Fails if a link has outlasted its target.
@@ -94,7 +75,7 @@ mod tests {
     const LINK: &str = "./venv/six-1.dist-info/METADATA";
 
     fn is_complete_after(layer: &[&str]) -> bool {
-        let mut links = MissedFiles::default();
+        let mut links = HardLinks::default();
         links.start_layer();
         links.add(Path::new("root/.wh..wh..opq"), None);
         links.add(Path::new(LINK), Some(Path::new("root/.cache/METADATA")));
