@@ -36,7 +36,7 @@ pub struct Token {
     #[serde(default)]
     #[schema(value_type = Option<String>, format = Date)]
     pub last_used_on: Option<Day>,
-    /// Set if no use is known, and none has happened since this time: `created_at`, or the start of the day on which the record begins.
+    /// Set if no use is known, and none has happened since this time: `created_at`, or when the record of uses begins.
     #[serde(default)]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub unused_since: Option<Timestamp>,

@@ -82,7 +82,8 @@ pub(super) async fn run(command: AccountCommand, api: &Api, output: Output) -> a
                     ));
                 }
             })?;
-            note_pipelines(&login, true, api).await;
+            // Those that act as the disabled account have stopped.
+            note_pipelines(&login, api, |trust| !trust.login.eq_ignore_ascii_case(&login)).await;
         }
         AccountCommand::Enable { login } => {
             let answer = api.put(&["accounts", &login, "enable"]).await?;
@@ -94,7 +95,7 @@ pub(super) async fn run(command: AccountCommand, api: &Api, output: Output) -> a
                 line(format!("{login} has the role {}", account.role));
             })?;
             if answer["role"] != "admin" {
-                note_pipelines(&login, false, api).await;
+                note_pipelines(&login, api, |_| true).await;
             }
         }
         AccountCommand::Link { login, identity } => {
@@ -109,19 +110,22 @@ pub(super) async fn run(command: AccountCommand, api: &Api, output: Output) -> a
 }
 
 /// Names the pipelines that outlive the rights of an account. These have ended already, so a failure here must not fail the command.
-async fn note_pipelines(login: &str, is_disabled: bool, api: &Api) {
+async fn note_pipelines(login: &str, api: &Api, still_works: impl Fn(&Trust) -> bool) {
     let Ok(TrustList { trusts, .. }) = api.get(&["trusts"]).json().await else {
         return note(format!("cannot list the pipelines of {login}. Run `cratekeeper trust list`"));
     };
     let is_own = |other: &str| other.eq_ignore_ascii_case(login);
-    let describe = |it: &Trust| {
-        let is_limited = is_own(&it.login);
-        let remark =
-            if is_limited { ", and stops if it has `policy`, `docs` or `sbom`" } else { "" };
-        (!(is_limited && is_disabled)).then(|| format!("  {} acts as {}{remark}", it.id, it.login))
-    };
     let created = trusts.iter().filter(|it| it.created_by.as_deref().is_some_and(is_own));
-    let lines: Vec<String> = created.filter_map(describe).collect();
+
+    let describe = |trust: &Trust| {
+        let remark = if is_own(&trust.login) {
+            ", and stops if it has `policy`, `docs` or `sbom`"
+        } else {
+            ""
+        };
+        format!("  {} acts as {}{remark}", trust.id, trust.login)
+    };
+    let lines: Vec<String> = created.filter(|it| still_works(it)).map(describe).collect();
     if !lines.is_empty() {
         note(format!(
             "{login} has trusted these pipelines, which keep working. Remove personal ones with `cratekeeper trust remove ID`:\n{}",

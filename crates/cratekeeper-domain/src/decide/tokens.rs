@@ -164,7 +164,7 @@ fn refuse_more_than_held(
             held.join(", "),
         ));
     }
-    match held.expires_at_ms {
+    match caller.account.expiry_passed_on(held) {
         Some(end) if expires_at_ms.is_none_or(|new| new > end) => forbidden(format!(
             "your {source} expires at {}, so it cannot issue a token that expires later; choose an earlier expiry or ask an administrator",
             Timestamp(end).whole_seconds(),

@@ -303,6 +303,11 @@ impl Account {
         }
     }
 
+    /// Returns by when the tokens that `grant` issues must expire. Only those of administrators outlive their parent.
+    pub fn expiry_passed_on(&self, grant: Grant<'_>) -> Option<u64> {
+        grant.expires_at_ms.filter(|_| self.permits(grant, Scope::Admin, None).is_err())
+    }
+
     /// Checks whether the role, the scopes and the patterns of an authenticated caller allow what `scope` names. `package` is `None` if the action
     /// does not concern a package.
     pub fn permits(

@@ -130,8 +130,7 @@ fn latest_expiry(app: &App, caller: &Caller) -> Result<Option<Timestamp>, ApiErr
     let Some(latest) = app.settings.domain.sign_in.latest_expiry_ms(app.cluster.time_ms()) else {
         return Ok(None);
     };
-    let held = caller.authenticate()?.expires_at_ms;
-    let held = held.filter(|_| caller.require(Scope::Admin, None).is_err());
+    let held = caller.account.expiry_passed_on(caller.authenticate()?);
     Ok(Some(Timestamp(held.map_or(latest, |end| end.min(latest)))))
 }
 

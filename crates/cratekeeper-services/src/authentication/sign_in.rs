@@ -44,23 +44,23 @@ impl Rights {
         role_before: Option<Role>,
         roles: &RoleGroups,
     ) -> Option<Rights> {
-        let mut groups = person.groups.as_deref().map(with_names);
-        if groups.is_none()
-            && !person.has_more_groups
-            && groups_before.is_empty()
-            && !roles.give_roles()
-        {
-            // The person has nothing from a group that the provider could confirm.
-            groups = Some(Vec::new());
-        }
-        let mut role = roles.role(groups.as_deref().unwrap_or_default());
+        let sent = person.groups.as_deref().map(with_names);
+        let role = roles.role(sent.as_deref().unwrap_or_default());
         if person.has_more_groups {
-            role = role_before.map_or(role, |before| before.max(role));
-            groups = groups.map(|groups| groups.into_iter().chain(groups_before).collect());
-        } else if groups.is_none() && (!groups_before.is_empty() || role_before > Some(role)) {
-            return None;
+            let groups = sent.map(|groups| groups.into_iter().chain(groups_before).collect());
+            let role = role_before.map_or(role, |before| before.max(role));
+            return Some(Rights { groups, role, lack_groups: true });
         }
-        Some(Rights { groups, role, lack_groups: person.has_more_groups })
+
+        let groups = match sent {
+            Some(groups) => Some(groups),
+            None if !groups_before.is_empty() => return None,
+            // The person has nothing from a group that the provider could confirm.
+            None if !roles.give_roles() => Some(Vec::new()),
+            None if role_before > Some(role) => return None,
+            None => None,
+        };
+        Some(Rights { groups, role, lack_groups: false })
     }
 }
 

@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -42,15 +43,16 @@ impl TokenUseLog {
         TokenUseLog { records, is_enabled, own: RwLock::new(parsed.collect()), own_file, changed }
     }
 
-    /// Saves this node's last uses for its next start.
+    /// Saves this node's last uses for its next start, in place of those that it has started with.
     pub async fn save_own(&self) {
         let mut uses = TokenUses::UNKNOWN;
         uses.merge(self.own.read().iter().filter(|_| self.is_enabled));
-        if uses.last_days.is_empty() {
-            return;
-        }
-        let bytes = serde_json::to_vec(&uses).unwrap_or_default();
-        if let Err(error) = tokio::fs::write(&self.own_file, bytes).await {
+        let saved = if uses.last_days.is_empty() {
+            tokio::fs::remove_file(&self.own_file).await
+        } else {
+            tokio::fs::write(&self.own_file, serde_json::to_vec(&uses).unwrap_or_default()).await
+        };
+        if let Some(error) = saved.err().filter(|error| error.kind() != ErrorKind::NotFound) {
             tracing::warn!(%error, "cannot save when tokens were used");
         }
     }
