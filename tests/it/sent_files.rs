@@ -1,4 +1,4 @@
-//! Files of all formats, own and mirrored: no client ever ends with wrong bytes and success.
+//! Files of all formats, own and mirrored: no client ever ends with wrong bytes and success. Only image clients must verify what they resume.
 
 mod samples;
 mod table;
@@ -46,24 +46,29 @@ async fn no_download_ends_with_wrong_bytes_and_success() {
 
     let mut objects = Vec::new();
     for file in &files {
-        let object =
+        objects.push(
             wait_for(&file.path, async || files_beginning_with(&s3.data(), &file.bytes).pop())
-                .await;
+                .await,
+        );
         for node in &cluster.nodes {
             assert!(download(node, file, &file.bytes[..1000]).await, "{}", file.path);
         }
-        fs::write(&object, corrupted(&file.bytes)).expect("the bucket is writable");
+    }
+    // A node trusts a scan for some minutes.
+    restart_second(&mut cluster).await;
+    let is_layer = |file: &Sample| file.path.contains("/blobs/");
+    for (place, (file, object)) in files.iter().zip(&objects).enumerate() {
+        fs::write(object, corrupted(&file.bytes)).expect("the bucket is writable");
         // Every other client has left before the node could notice the corruption.
-        let received = if objects.len() % 2 == 0 { 0 } else { STORED_BYTES / 2 };
+        let received = if place % 2 == 0 || is_layer(file) { 0 } else { STORED_BYTES / 2 };
         let beginning = &corrupted(&file.bytes)[..received];
         assert!(!download(&cluster.nodes[1], file, beginning).await, "{}", file.path);
-        fs::write(&object, &file.bytes).expect("the bucket is writable");
-        objects.push(object);
+        fs::write(object, &file.bytes).expect("the bucket is writable");
     }
 
     let wrong = receive_wrong_files(&cluster, &upstreams).await;
     restart_second(&mut cluster).await;
-    for file in files.iter().chain(&wrong) {
+    for file in files.iter().chain(&wrong).filter(|it| !is_layer(it)) {
         for node in &cluster.nodes {
             a_wrong_beginning_is_never_completed(node, file).await;
         }

@@ -2,6 +2,7 @@
 
 pub(crate) mod calendar;
 mod dependencies;
+mod folders;
 pub(crate) mod mishaps;
 mod pages;
 pub(crate) mod promise;

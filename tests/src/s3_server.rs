@@ -191,10 +191,7 @@ impl S3Server {
 
     /// Returns how many bytes the server has read from files.
     pub fn bytes_read(&self) -> usize {
-        let pid = self.process.as_ref().expect("the server was not killed").pid();
-        let counters = fs::read_to_string(format!("/proc/{pid}/io")).expect("it runs");
-        let read = counters.lines().find_map(|line| line.strip_prefix("rchar: ")?.parse().ok());
-        read.expect("Linux counts reads")
+        self.process.as_ref().expect("the server was not killed").bytes_read()
     }
 
     /// Kills the server with SIGKILL.

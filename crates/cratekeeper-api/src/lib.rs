@@ -108,8 +108,8 @@ pub use recall::{
 pub use refusals::{Refusal, RefusalList, RefusedClient};
 pub use restores::{KeepRequest, KeptRelease, Restoration, RestoredDependency};
 pub use retention::{
-    PlannedRelease, PlannedRemovals, Retention, RetentionDryRun, RetentionNotice, RetentionPlan,
-    RetentionRule, RetentionRules, RetentionRun,
+    PlannedRelease, PlannedRemovals, PrunePlan, PrunedPackage, PrunedRelease, Retention,
+    RetentionDryRun, RetentionNotice, RetentionPlan, RetentionRule, RetentionRules, RetentionRun,
 };
 pub use sbom_worker::{QueuedImage, SbomFailure, SbomQueue};
 pub use sboms::{ReplacedSbom, SbomRelease, SbomUpload};

@@ -208,3 +208,39 @@ impl RetentionRun {
         }
     }
 }
+
+/// What `cratekeeper package prune` would remove now.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct PrunePlan {
+    pub packages: Vec<PrunedPackage>,
+}
+
+/// The plan for one package.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PrunedPackage {
+    pub id: String,
+    /// The plan for a file package holds while it has this position.
+    pub position: u64,
+    /// The newest comes first. Parts and signatures of an image have no entry of their own.
+    pub releases: Vec<PrunedRelease>,
+}
+
+/// A version or a manifest, and whether it can be removed.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PrunedRelease {
+    /// The version, or the digest.
+    pub release: String,
+    pub tags: Vec<String>,
+    /// Itself, and its platforms and signatures. A use of one keeps all.
+    pub together: Vec<String>,
+    /// When it was pushed, or got its last file.
+    #[schema(value_type = String, format = DateTime)]
+    pub published_at: Timestamp,
+    /// For an image, this includes its parts.
+    #[schema(value_type = Option<String>, format = Date)]
+    pub downloaded_on: Option<Day>,
+    /// Why it stays. `null` if it can be removed.
+    pub stays: Option<String>,
+    /// Remove lower numbers first, because they can depend on higher ones.
+    pub order: u32,
+}

@@ -48,6 +48,9 @@ pub struct Upstream {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UpstreamFailure, required = false)]
     pub last_failure: Option<UpstreamFailure>,
+    /// Up to 100 paths of fixed files that the upstream has replaced. Clients still get the old content. Needs the scope `policy`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replaced_files: Vec<String>,
     /// Missing for images, about which there are no advisories.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = AdvisoryStatus, required = false)]

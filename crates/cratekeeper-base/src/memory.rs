@@ -53,6 +53,8 @@ pub const START_PAGES: CacheLimit = Pooled(16 * MIB);
 
 /// The versions of thousands of crates on which others depend.
 pub const AUDIT_CHOICES: CacheLimit = Pooled(32 * MIB);
+/// The removed versions of 50,000 mirrored crates. Most have none.
+pub const REMOVED_VERSIONS: CacheLimit = Pooled(8 * MIB);
 /// Enough for 50,000 packages. A policy replay continues with what earlier ones have read.
 pub const REPLAY_FACTS: CacheLimit = Reserved(64 * MIB);
 /// Enough for 250,000 images, whose entries really need a third of this. Each retention run needs all of them.
@@ -75,6 +77,8 @@ pub const PERMITS: CacheLimit = Pooled(16 * MIB);
 pub const CHANGING_FILES: CacheLimit = Pooled(128 * MIB);
 /// A miss needs the upstream.
 pub const FILE_DATES: CacheLimit = Reserved(8 * MIB);
+/// When 20,000 fixed files are revalidated next. A miss needs the upstream.
+pub const REVALIDATIONS: CacheLimit = Reserved(4 * MIB);
 pub const FILE_HASHES: CacheLimit = Pooled(8 * MIB);
 /// Enough for 2,000 wheels.
 pub const WHEEL_METADATA: CacheLimit = Pooled(16 * MIB);

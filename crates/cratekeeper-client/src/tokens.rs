@@ -98,6 +98,14 @@ async fn create(arguments: CreateArguments, global: &Global) -> anyhow::Result<(
         note(format!("token {} of {login}{limit}; it is not shown again:", issued.id));
         line(issued.token);
     })?;
+    let is_sbom = |scope: &String| scope == "sbom";
+    if new.scopes.iter().any(is_sbom)
+        && new.scopes.iter().all(|it| is_sbom(it) || it.starts_with("read"))
+    {
+        note(
+            "This token is for `sbom worker`: retention ignores its pulls. `sbom upload` does not need the scope `sbom`",
+        );
+    }
     if let Some(error) = lost_output() {
         let IssuedToken { id, .. } = parse(&answer)?;
         bail!(

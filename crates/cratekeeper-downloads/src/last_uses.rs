@@ -18,7 +18,7 @@ use super::Downloads;
 use super::known::{CURRENT_FOR, KnownRecords, day_number, milliseconds, time_of};
 use super::record::Counts;
 use super::stored_uses::{ExistingReleases, FoldedUses};
-use super::use_table::{UseKey, UseTable, entry, key_of_use};
+use super::use_table::{UseKey, UseTable, entries_of};
 
 /// A longer pause may be a wrong clock. Shorter ones can happen every week.
 const SHORT_PAUSE_DAYS_MAX: usize = 6;
@@ -70,14 +70,13 @@ pub enum UnknownUses {
 impl LastUses {
     /// Returns the last day with a known use. For an image, `release` is the digest of a manifest.
     pub fn recorded(&self, package: &PackageId, release: &str) -> Option<u32> {
-        let [pulled, checked] = self.last_days(UseKey::new(package, release));
-        pulled.max(checked)
+        self.last_days(UseKey::new(package, release)).into_iter().max()?
     }
 
-    /// Returns the last day on which a client has downloaded a release, and the last one on which it has only checked a manifest.
-    pub fn last_days(&self, key: UseKey) -> [Option<u32>; 2] {
+    /// Returns the last days on which a client has downloaded a release, has only checked a manifest, and has pulled it with many others.
+    pub fn last_days(&self, key: UseKey) -> [Option<u32>; 3] {
         let (recent, folded) = (self.recent.last_days(key.0), self.folded.table.last_days(key.0));
-        [0, 1].map(|at| recent[at].max(folded[at]).map(|day| day.min(self.today)))
+        [0, 1, 2].map(|at| recent[at].max(folded[at]).map(|day| day.min(self.today)))
     }
 
     /// Returns the day since which the cluster has run without a gap or a long pause.
@@ -240,8 +239,7 @@ impl Downloads {
         for (date, record) in known.records() {
             let day = day_number(date);
             if !uses.is_folded(day) {
-                let releases = record.counts.find(id).into_iter();
-                uses.recent.add(releases.map(|(it, count)| entry(key_of_use(id, &it, count), day)));
+                uses.recent.add(entries_of(id, &record.counts.find(id), day));
             }
         }
         uses.add_waiting(&waiting);

@@ -183,6 +183,10 @@ impl Counts {
         Counts { packages: found.into_iter().chain(accounts).collect(), ..*self }
     }
 
+    pub(super) fn packages(&self) -> impl Iterator<Item = (&String, &Versions)> {
+        self.packages.iter()
+    }
+
     pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &str, Count)> {
         self.packages.iter().flat_map(|(package, versions)| {
             let versions = versions.iter();

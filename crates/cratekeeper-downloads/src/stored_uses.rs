@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 
 use super::known::{KnownRecords, day_number};
 use super::last_uses::LastUses;
-use super::use_table::{NOT_PULLED, UseKey, UseTable};
+use super::use_table::{UseKey, UseTable, VARIANTS};
 
 /// Name of the object among the records of downloads.
 pub const LAST_USES: &str = "last-uses";
@@ -179,7 +179,8 @@ impl FoldedUses {
             // A release that was used lately may have been published after the pass.
             let is_recent = |day: u32| day + REPEATED_DAYS >= existing.today;
             let exists = |key: u64| existing.keys.binary_search(&key).is_ok();
-            self.table.retain(|key, day| is_recent(day) || exists(key) || exists(key ^ NOT_PULLED));
+            self.table
+                .retain(|key, day| is_recent(day) || VARIANTS.iter().any(|it| exists(key ^ it)));
         }
         let removed = self.table.shorten(ENTRIES_MAX).unwrap_or_default();
         self.span.known_since = self.span.known_since.max(removed);

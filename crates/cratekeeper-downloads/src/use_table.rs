@@ -1,13 +1,19 @@
 //! The last day of use of many releases, in 8 bytes each: 48 bits of a hash of package and release, and 16 bits for the day. Releases with the same
-//! hash share an entry, which has the later day. A manifest has a second entry for uses that are not pulls.
+//! hash share an entry, which has the later day. A manifest has a second entry for uses that are not pulls, and a third one for pulls in bulk.
 
 use cratekeeper_domain::{Checksum, PackageId};
 
-use super::record::{Count, Counts, PackedCounts, counts_in, is_image};
+use super::record::{Count, Counts, PackedCounts, Versions, counts_in, is_image};
 
 const DAY_MASK: u64 = 0xFFFF;
 /// The bit in which the key of that second entry differs.
-pub(super) const NOT_PULLED: u64 = DAY_MASK + 1;
+const NOT_PULLED: u64 = DAY_MASK + 1;
+/// The same for the third entry.
+const PULLED_IN_BULK: u64 = 2 * NOT_PULLED;
+/// How the keys of the entries of a release differ from its own.
+pub(super) const VARIANTS: [u64; 3] = [0, NOT_PULLED, PULLED_IN_BULK];
+/// A day on which this many manifests of an image are pulled can be a scan, which must not overwrite the day on which pods pulled theirs.
+const BULK_MANIFESTS_MIN: usize = 10;
 
 /// Names a release in the last uses.
 #[derive(Debug, Clone, Copy)]
@@ -35,27 +41,27 @@ impl UseTable {
         &self.0
     }
 
-    /// Returns the days of both entries, which are neighbors.
-    pub(super) fn last_days(&self, key: u64) -> [Option<u32>; 2] {
-        let rest = &self.0[self.0.partition_point(|it| *it < key & !NOT_PULLED)..];
-        [key, key ^ NOT_PULLED].map(|wanted| {
-            rest.iter().take(2).copied().find(|it| it & !DAY_MASK == wanted).map(day_in)
+    /// Returns the days of the [`VARIANTS`], which are neighbors.
+    pub(super) fn last_days(&self, key: u64) -> [Option<u32>; 3] {
+        let first = key & !(NOT_PULLED | PULLED_IN_BULK);
+        let rest = &self.0[self.0.partition_point(|it| *it < first)..];
+        VARIANTS.map(|variant| {
+            rest.iter().take(4).copied().find(|it| it & !DAY_MASK == key ^ variant).map(day_in)
         })
     }
 
     pub(super) fn add_record(&mut self, day: u32, counts: &PackedCounts) {
-        let mut entries = Vec::new();
+        let mut all = Vec::new();
         counts.for_each_package(|package, versions| {
-            let keys =
-                counts_in(versions).map(|(release, count)| key_of_use(package, release, count));
-            entries.extend(keys.map(|key| entry(key, day)));
+            all.extend(entries(package, counts_in(versions), day));
         });
-        self.add(entries);
+        self.add(all);
     }
 
     pub(super) fn add_counts(&mut self, day: u32, counts: &Counts) {
-        let keys = counts.iter().map(|(id, release, count)| key_of_use(id, release, count));
-        self.add(keys.map(|key| entry(key, day)));
+        self.add(
+            counts.packages().flat_map(|(package, versions)| entries_of(package, versions, day)),
+        );
     }
 
     pub(super) fn add(&mut self, entries: impl IntoIterator<Item = u64>) {
@@ -101,9 +107,26 @@ pub(super) fn key_of(package: &str, release: &str) -> u64 {
     u64::from_be_bytes(first) & !DAY_MASK
 }
 
-pub(super) fn key_of_use(package: &str, release: &str, count: Count) -> u64 {
-    let key = key_of(package, release);
-    if count.all == 0 && is_image(package) { key ^ NOT_PULLED } else { key }
+pub(super) fn entries_of(package: &str, versions: &Versions, day: u32) -> Vec<u64> {
+    entries(package, versions.iter().map(|(release, count)| (release.as_str(), *count)), day)
+}
+
+/// Returns the entries for all uses of a package on one day.
+fn entries<'a>(package: &str, uses: impl Iterator<Item = (&'a str, Count)>, day: u32) -> Vec<u64> {
+    let keys =
+        Vec::from_iter(uses.map(|(release, count)| (key_of(package, release), count.all > 0)));
+    let is_bulk = keys.iter().filter(|(_, is_pulled)| *is_pulled).count() >= BULK_MANIFESTS_MIN;
+
+    let of_release = |(key, is_pulled): (u64, bool)| {
+        let variants: &[u64] = match (is_image(package), is_pulled, is_bulk) {
+            (false, ..) | (true, true, false) => &[0],
+            (true, false, _) => &[NOT_PULLED],
+            // Release 0.6.0 does not know the third entry.
+            (true, true, true) => &[NOT_PULLED, PULLED_IN_BULK],
+        };
+        variants.iter().map(move |variant| entry(key ^ variant, day))
+    };
+    keys.into_iter().flat_map(of_release).collect()
 }
 
 pub(super) fn entry(key: u64, day: u32) -> u64 {
@@ -132,12 +155,12 @@ mod tests {
     }
 
     #[test]
-    fn both_entries_are_found_in_either_order() {
+    fn all_entries_are_found_in_any_order() {
         let keys = [1, 2, 3, 5].map(|it| it * NOT_PULLED);
         let table = UseTable::new(keys.into_iter().zip(1..).map(|(key, day)| entry(key, day)));
-        assert_eq!(table.last_days(keys[1]), [Some(2), Some(3)]);
-        assert_eq!(table.last_days(keys[2]), [Some(3), Some(2)]);
-        assert_eq!(table.last_days(4 * NOT_PULLED), [None, Some(4)]);
+        assert_eq!(table.last_days(keys[1]), [Some(2), Some(3), None]);
+        assert_eq!(table.last_days(keys[2]), [Some(3), Some(2), Some(1)]);
+        assert_eq!(table.last_days(4 * NOT_PULLED), [None, Some(4), None]);
     }
 
     #[test]

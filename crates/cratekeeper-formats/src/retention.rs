@@ -4,7 +4,6 @@ mod candidates;
 mod manifests;
 mod outcome;
 mod planner;
-pub mod prune;
 mod release;
 pub mod rules_file;
 mod tags;

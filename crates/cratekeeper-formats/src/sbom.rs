@@ -24,6 +24,8 @@ pub const SBOM_BYTES_MAX: usize = 32 << 20;
 pub const SBOM_PACKAGES_MAX: usize = 50_000;
 /// Maximum number of distributions in a list. Each can add a line to every audit.
 const SYSTEMS_MAX: usize = 16;
+/// Maximum number of Rust programs that a list names.
+const PROGRAMS_MAX: usize = 10;
 
 /// A list of contents.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -35,6 +37,8 @@ pub struct Sbom {
     nameless: u32,
     /// The crates that a `Cargo.lock` takes from directories or Git, except for patches. Public crates with their names can be unrelated.
     local_crates: BTreeSet<Component>,
+    /// Paths of the Rust programs that no package explains. `None` unless a worker has looked for them.
+    programs: Option<BTreeSet<String>>,
 }
 
 impl Sbom {
@@ -73,6 +77,32 @@ impl Sbom {
         self.local_crates.extend(krate.is_valid().then_some(krate));
     }
 
+    pub fn programs(&self) -> Option<&BTreeSet<String>> {
+        self.programs.as_ref()
+    }
+
+    /// Also call this if a search has found none.
+    pub fn add_programs<'a>(&mut self, paths: impl IntoIterator<Item = &'a str>) {
+        let printable = |path: &str| {
+            let chars = path.chars().take(component::TEXT_BYTES_MAX);
+            chars.map(|it| if it.is_ascii_graphic() { it } else { '_' }).collect::<String>()
+        };
+        let known = self.programs.get_or_insert_default();
+        let space = PROGRAMS_MAX.saturating_sub(known.len());
+        known.extend(paths.into_iter().take(space).map(printable));
+    }
+
+    /// Returns whether it has the contents of a `Cargo.lock`.
+    pub fn has_crates(&self) -> bool {
+        !self.local_crates.is_empty()
+            || self.components().any(|it| it.format() == Some(Format::Crate))
+    }
+
+    /// Returns whether one of its files may lack indirect dependencies.
+    pub fn is_partial(&self) -> bool {
+        self.components().any(|it| it.doubt == Some(UncheckedReason::NoIndirectDependencies))
+    }
+
     pub fn ecosystems(&self) -> BTreeSet<Ecosystem> {
         self.components().filter_map(Component::ecosystem).collect()
     }
@@ -92,6 +122,9 @@ impl Sbom {
     pub fn merge(&mut self, other: Sbom) {
         self.systems.extend(other.systems);
         self.local_crates.extend(other.local_crates);
+        if let Some(paths) = &other.programs {
+            self.add_programs(paths.iter().map(String::as_str));
+        }
         self.nameless = self.nameless.saturating_add(other.nameless);
         for (component, licenses) in other.components {
             self.add(component, licenses);

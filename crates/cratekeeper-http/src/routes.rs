@@ -98,6 +98,7 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(package::owners::list, package::owners::add, package::owners::remove))
         .routes(routes!(package::retention::put_keep, package::retention::delete_keep))
         .routes(routes!(package::retention::post_restore))
+        .routes(routes!(package::prune_plan::show))
         .routes(routes!(yank::yank))
         .routes(routes!(yank::unyank))
         .routes(routes!(proofs::prove))

@@ -6,6 +6,7 @@ pub mod findings;
 pub mod gaps;
 pub mod own;
 pub mod problems;
+mod refusals;
 pub mod report;
 pub mod sboms;
 mod sentences;
@@ -13,6 +14,7 @@ mod unchecked;
 pub mod verdict;
 
 use problems::KnownChoices;
+use refusals::RemovedVersions;
 use sboms::Sboms;
 use sboms::queue::SbomQueue;
 
@@ -22,4 +24,5 @@ pub struct AuditState {
     pub sboms: Sboms,
     pub sbom_queue: SbomQueue,
     known_choices: KnownChoices,
+    removed_versions: RemovedVersions,
 }

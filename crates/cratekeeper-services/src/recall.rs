@@ -133,6 +133,7 @@ async fn examine(
     let naming = move |app: &App| -> Result<_, RecallError> {
         let mut warnings = advisories::add_downloaded(app, &own, &mut asked)?;
         other_names::add_go_spellings(&app.cluster, &own, &mut asked)?;
+        other_names::add_folders(&app.cluster, &own, &mut asked)?;
         warnings.extend(other_names::about(app, &own, &asked)?);
         Ok((warnings, asked))
     };

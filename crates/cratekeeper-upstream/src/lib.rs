@@ -12,6 +12,7 @@ mod config_json;
 mod connections;
 mod documents;
 mod downloads;
+mod encoding;
 mod fault;
 mod health;
 mod hosts;

@@ -16,6 +16,7 @@ use crate::client::{Upstream, header};
 use crate::documents::below;
 use crate::fault::Fault;
 use crate::meaning::{Resource, StatusMeaning};
+use crate::probes::ProbeResponse;
 use crate::tarball::{Transfer, time_ms};
 
 /// A longer ETag or date is ignored.
@@ -97,6 +98,11 @@ impl Upstream {
             || names_one_content(&format!("{}{path}", self.shared.index.path()), self.file_kind())
     }
 
+    /// Returns whether only the look of a path makes it fixed.
+    pub fn guesses_fixed_paths(&self) -> bool {
+        !self.shared.fixed_paths.is_explicit && self.file_kind().is_none()
+    }
+
     /// Requests a changing file, with conditions unless `known` is empty. `path` is the name of its `PublicId`. The head of an index must
     /// arrive within 30 seconds, but the wait for a slot or a rate limit comes on top of that. Downloads of fixed files never delay it.
     pub fn changing_file<'a>(
@@ -115,12 +121,12 @@ impl Upstream {
         Box::pin(self.plain_file(Resource::File, path, HeaderMap::new()))
     }
 
-    /// Asks for the size of a fixed file, which not every upstream reports.
-    pub fn fixed_file_bytes<'a>(
+    /// Asks for the size and date of a fixed file, which not every upstream reports.
+    pub fn fixed_file_head<'a>(
         &'a self,
         path: &'a str,
-    ) -> BoxFuture<'a, Result<Option<u64>, Fault>> {
-        Box::pin(async move { Ok(self.head(&as_requested(path)).await?.and_then(|it| it.bytes)) })
+    ) -> BoxFuture<'a, Result<Option<ProbeResponse>, Fault>> {
+        Box::pin(async move { self.head(&as_requested(path)).await })
     }
 
     /// Only upstreams of rustup have a file in common. Of others, this requests the index, although many servers do not list their folders.
@@ -151,9 +157,11 @@ impl Upstream {
         let headers = answer.response.headers();
         let (validators, date_ms) = (Validators::of(headers), time_ms(headers, DATE));
         match (answer.response.status(), answer.meaning) {
-            (StatusCode::OK, _) => {
-                Ok(PlainAnswer::File { transfer: self.transfer(answer)?, validators, date_ms })
-            }
+            (StatusCode::OK, _) => Ok(PlainAnswer::File {
+                transfer: self.transfer_file(answer, path)?,
+                validators,
+                date_ms,
+            }),
             (StatusCode::NOT_MODIFIED, _) if is_conditional => {
                 Ok(PlainAnswer::NotModified(validators))
             }

@@ -10,6 +10,7 @@ use reqwest::header::{CONTENT_LENGTH, HeaderMap, IF_NONE_MATCH, RANGE};
 use crate::body::{BodyLimits, DocumentBody};
 use crate::client::{Answer, Request, Upstream, header};
 use crate::documents::{DOCUMENT, DocumentAnswer, below};
+use crate::encoding::is_packed;
 use crate::fault::Fault;
 use crate::index::{conditional, etag_of};
 use crate::meaning::{Resource, StatusMeaning, blames_origin};
@@ -106,7 +107,9 @@ impl Upstream {
             }
             Ok(answer.if_found()?.map(|it| {
                 self.note_answer();
-                ProbeResponse::of(it.response.headers().clone())
+                let head = ProbeResponse::of(it.response.headers().clone());
+                let has_size = matches!(is_packed(&head.headers, path), Ok(false));
+                ProbeResponse { bytes: head.bytes.filter(|_| has_size), ..head }
             }))
         })
     }

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use cratekeeper_domain::Format;
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
 use reqwest::header::{CONTENT_RANGE, HeaderMap, HeaderValue, RANGE};
@@ -28,8 +29,13 @@ impl Upstream {
     /// Starts the download of a file.
     pub fn file<'a>(&'a self, url: &'a str) -> BoxFuture<'a, Result<Transfer, Fault>> {
         Box::pin(async move {
-            let request = self.get(Resource::File, self.file_url(url)?, HeaderMap::new());
-            self.transfer(request.await?.found()?)
+            let address = self.file_url(url)?;
+            let answer = self.get(Resource::File, address.clone(), HeaderMap::new()).await?;
+            // Only Maven has text files without a checksum. The URL of an npm tarball need not have an ending.
+            match self.format() {
+                Format::Maven => self.transfer_file(answer.found()?, address.path()),
+                _ => self.transfer(answer.found()?),
+            }
         })
     }
 

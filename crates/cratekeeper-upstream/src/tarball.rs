@@ -14,6 +14,7 @@ use time::format_description::well_known::Rfc2822;
 use tokio::time::{Instant, timeout_at};
 
 use crate::client::{Answer, Upstream, header};
+use crate::encoding::{is_packed, unpack};
 use crate::fault::Fault;
 use crate::meaning::{Resource, StatusMeaning};
 
@@ -74,6 +75,19 @@ impl Upstream {
         })
     }
 
+    /// Like [`Upstream::transfer`], for the file at `path`, which the upstream may have compressed.
+    pub(crate) fn transfer_file(&self, answer: Answer, path: &str) -> Result<Transfer, Fault> {
+        // `download` can redirect to `tool.tar.gz`.
+        let (headers, last) = (answer.response.headers(), answer.response.url().path());
+        let must_unpack = is_packed(headers, path)? && is_packed(headers, last)?;
+        let transfer = self.transfer(answer)?;
+        if !must_unpack {
+            return Ok(transfer);
+        }
+        let stream = unpack(transfer.stream, self.shared.tarball_bytes_max);
+        Ok(Transfer { bytes: None, stream, ..transfer })
+    }
+
     /// Starts to receive the body of a 200.
     pub(crate) fn transfer(&self, answer: Answer) -> Result<Transfer, Fault> {
         self.note_answer();
@@ -130,7 +144,7 @@ pub(crate) fn time_ms(headers: &HeaderMap, name: HeaderName) -> Option<u64> {
     (time >= OffsetDateTime::UNIX_EPOCH).then(|| Timestamp::from(time).ms())
 }
 
-fn too_large(bytes_max: u64) -> Fault {
+pub(crate) fn too_large(bytes_max: u64) -> Fault {
     Fault::Unusable(format!(
         "the tarball is larger than {bytes_max} bytes, the upstream's `tarball_bytes_max`"
     ))

@@ -127,7 +127,7 @@ const MIRRORED_CHECKSUM: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{ver
 const MIRRORED_TARBALL: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{version}/tarball";
 
 #[rustfmt::skip]
-pub(super) static ROWS: [Row; 160] = [
+pub(super) static ROWS: [Row; 161] = [
     row("GET", "/", "/", Nothing, No, &[200]),
     row("GET", "/api/openapi.json", "/api/openapi.json", Nothing, No, &[200]),
     row("GET", "/me", "/me", NothingOrToken, No, &[200]),
@@ -209,6 +209,7 @@ pub(super) static ROWS: [Row; 160] = [
     row("GET", "/api/v1/package/history", "/api/v1/package/history?id=alices", Reading, No, &[200]),
     row("PUT", "/api/v1/package/sbom", "/api/v1/package/sbom?id=alices&version=1.0.0", Owning("publish-update"), Json("no list"), &[400]),
     row("GET", "/api/v1/package/sbom", "/api/v1/package/sbom?id=none&version=1.0.0", Reading, No, &[404]),
+    row("GET", "/api/v1/package/prune-plan", "/api/v1/package/prune-plan?id=image:*", TokenAndReading, No, &[200]),
     row("GET", "/api/v1/package/last-downloads", "/api/v1/package/last-downloads?id=alices", TokenAndReading, No, &[200]),
     row("GET", "/api/v1/package/file", "/api/v1/package/file?id=npm:@acme/none&version=1.0.0&name=none", Admin, No, &[404]),
     row("GET", PACKAGE_OWNERS, "/api/v1/package/owners?id=alices", Reading, No, &[200]),

@@ -28,6 +28,8 @@ pub(super) async fn packages(calls: &mut Calls) {
         calls.call(operation, &missing, 404, None).await;
         calls.call(operation, &path.replace(id, ""), 400, None).await;
     }
+    calls.call("plan_pruning", &format!("{PATH}/prune-plan?{id}&keep=1"), 200, None).await;
+    calls.call("plan_pruning", &format!("{PATH}/prune-plan"), 400, None).await;
     let settings = |on: bool| Some(json!({"trustpub_only": on}));
     let path = format!("{PATH}?{id}");
     calls.call("change_package", &path, 200, settings(false)).await;

@@ -4,7 +4,8 @@ use std::fs;
 
 use cratekeeper_tests::{
     Client, Cluster, Company, NpmUpstream, OsvDatabase, OsvReport, Package, Scratch, Setup,
-    Visitor, WebhookReceiver, cyclonedx, digest_of, mirroring_npm, objects_in, wait_for,
+    Upstream, Visitor, WebhookReceiver, cyclonedx, digest_of, mirrored_crate_path,
+    mirroring_crates, mirroring_npm, objects_in, wait_for,
 };
 use insta::assert_snapshot;
 use serde_json::{Value, json};
@@ -208,6 +209,52 @@ async fn patches_are_findings_and_other_local_crates_are_named() {
     Note: Crates from the project or from Git have the name and version of public crates with advisories: cloned 1.0.0 (TEST-cloned), copied 1.0.0 (TEST-copied). If they are copies, the advisories apply.
     ");
     assert_snapshot!(audit(entry("app", "")).await, @"Cargo.lock: no dependencies; no known vulnerabilities");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_the_mirror_refuses_as_an_attack_is_a_finding() {
+    let (receiver, upstream) = (WebhookReceiver::start().await, Upstream::start().await);
+    let setup = mirroring_crates(1, &upstream).set("webhook.ci", receiver.settings());
+    let cluster = setup.start_with(|it| it.advise("other", FIXED_IN_1_1)).await;
+    let admin = cluster.admin();
+    for name in ["worm", "banned"] {
+        upstream.add(&Package::new(name, "1.0.0"));
+        admin.get(&mirrored_crate_path(name, "1.0.0")).await.expect_ok(name);
+    }
+    for package in [program("tool", "worm"), library("kit", "worm", "1"), program("fine", "banned")]
+    {
+        admin.publish(&package).await.expect_ok(&package.name);
+    }
+    admin
+        .set_rules(json!([{"name": "we prefer another crate", "deny": {"crate": "banned"}}]))
+        .await;
+    assert_eq!(problems(&admin).await, ["fine clean"]);
+
+    cluster.cli("policy deny crates-io/worm@1.0.0 --reason").arg("it steals tokens").ok().await;
+    assert_eq!(problems(&admin).await, ["fine clean", "kit vulnerable", "tool vulnerable"]);
+    assert_eq!(verdict(&admin, "kit").await, "vulnerable");
+    let message = messages(&receiver, 1).await.remove(0);
+    assert!(message.ends_with(": tool 1"), "{message}");
+
+    let file = cluster.scratch.path().join("Cargo.lock");
+    fs::write(&file, lock("app", "worm")).unwrap();
+    let audit = || {
+        cluster
+            .faulty_cli("audit Cargo.lock --fail-on critical")
+            .current_dir(cluster.scratch.path())
+    };
+    let failed = audit().run().await;
+    assert!(!failed.success);
+    assert_snapshot!(failed.stdout, @"
+    Cargo.lock: 1 package; 1 is refused by the mirror
+    SEVERITY  PACKAGE     HAS    FIXED IN      ADVISORIES
+    critical  cargo worm  1.0.0  no known fix  DENIED-336e139d6b
+    Note: The mirror refuses cargo worm 1.0.0, because an administrator has denied it.
+    ");
+
+    cluster.cli("policy deny crates-io/worm@1.0.0 --undo").ok().await;
+    assert!(audit().run().await.success);
+    assert_eq!(problems(&admin).await, ["fine clean"]);
 }
 
 async fn restart(cluster: &mut Cluster) {

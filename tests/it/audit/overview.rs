@@ -153,3 +153,48 @@ async fn a_webhook_names_each_advisory_once_and_sums_up_many() {
     registry.upload("npm:app@1.0.0", &late).await;
     assert_eq!(messages(&receiver, 21).await[20], "MAL-2026-8: npm:app 1");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn latest_and_kept_releases_are_in_use() {
+    let osv = OsvDatabase::start().await;
+    osv.add(OsvReport::vulnerability("GHSA-first", "lodash", "4.17.21", "HIGH"));
+    let registry = Registry::start_on(Setup::nodes(1), osv).await;
+    let admin = registry.cluster.admin();
+    for (tag, contents) in [("1.0", LODASH), ("latest", LODASH), ("pr-7", HARMLESS)] {
+        let image = image_of(&[("tag", tag)]);
+        registry.push("shop/api", tag, &image).await;
+        registry.store_as_worker("shop/api", &image, &cyclonedx(&[contents])).await;
+    }
+    for version in ["1.0.0", "2.0.0"] {
+        registry.publish("app", version).await;
+    }
+    overview_with(&admin, "", [3, 1, 1, 2]).await;
+
+    for (id, release) in [("image:shop/api", "1.0"), ("npm:app", "1.0.0")] {
+        registry
+            .succeeds(&["package", "keep", id, release, "--reason", "runs at a customer"])
+            .await;
+    }
+    overview_with(&admin, "", [5, 2, 2, 0]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_package_that_gets_malware_is_reported_once() {
+    let (receiver, osv) = (WebhookReceiver::start().await, OsvDatabase::start().await);
+    osv.add(OsvReport::malware("MAL-2026-7", "evil", &[]));
+    let registry =
+        Registry::start_on(Setup::nodes(1).set("webhook.ci", receiver.settings()), osv).await;
+    for (name, version, count) in
+        [("shop", "1.0.0", 1), ("shop", "1.0.1", 1), ("billing", "1.0.0", 2)]
+    {
+        registry.publish(name, version).await;
+        registry
+            .upload(&format!("npm:{name}@{version}"), &cyclonedx(&["pkg:npm/evil@1.0.0"]))
+            .await;
+        messages(&receiver, count).await;
+    }
+    assert_eq!(
+        messages(&receiver, 2).await,
+        ["MAL-2026-7: npm:shop 1", "MAL-2026-7: npm:billing 1"]
+    );
+}

@@ -124,13 +124,15 @@ impl Registry {
             "/api/v1/package/history?id=image:",
             "/api/v1/package/last-downloads?id=image:",
             "/api/v1/package/owners?id=image:",
+            "/api/v1/package/prune-plan?id=image:",
         ] {
             let ask = async |name: &str| -> (u16, String) {
                 let answer = client.get(&format!("{path}{name}")).await;
                 (answer.status, answer.without_unique_parts().replace(HIDDEN, FREE))
             };
             let (hidden, free) = (ask(HIDDEN).await, ask(FREE).await);
-            assert_eq!((hidden.0, &hidden), (404, &free), "{path}");
+            let status = if path.contains("prune-plan") { 200 } else { 404 };
+            assert_eq!((hidden.0, &hidden), (status, &free), "{path}");
         }
         self.assert_pages_hide_it(token).await;
     }

@@ -4,11 +4,11 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use cratekeeper_tests::{Cluster, Image, amount, figure, serving_images};
+use cratekeeper_tests::{Cluster, Image, ImageContent, amount, digest_of, figure, serving_images};
 use futures::future::join_all;
 use futures::stream;
 use reqwest::Body;
-use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH};
+use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH, RANGE};
 use sha2::{Digest, Sha256};
 
 /// Number of transfers at the same time.
@@ -97,4 +97,31 @@ async fn pull(http: &reqwest::Client, cluster: &Cluster, image: &Image, layer: &
         hasher.update(&chunk);
     }
     assert_eq!(format!("sha256:{}", hex::encode(hasher.finalize())), layer.digest);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pull_in_chunks_reads_the_layer_at_most_twice() {
+    const CHUNK_BYTES: usize = 8 << 20;
+    let cluster = serving_images(1).start().await;
+    let layer = Bytes::from(vec![7; 8 * CHUNK_BYTES]);
+    let content = ImageContent::with(vec!["{}".into(), layer.clone()]);
+    cluster.admin().image("large/model").push("1", &content).await;
+    let url = format!("{}/v2/large/model/blobs/{}", cluster.nodes[0].url(), digest_of(&layer));
+
+    // Like containerd, this requests the whole rest, and closes the connection after one chunk.
+    let http = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().expect("a client");
+    let before = cluster.nodes[0].process().bytes_read();
+    for start in (0..layer.len()).step_by(CHUNK_BYTES) {
+        let request = http.get(&url).header(RANGE, format!("bytes={start}-"));
+        let (mut response, mut received) = (request.send().await.expect("a response"), 0);
+        while received < CHUNK_BYTES {
+            let piece = response.chunk().await.expect("it continues").expect("it is long enough");
+            assert!(piece == layer[start + received..][..piece.len()]);
+            received += piece.len();
+        }
+    }
+
+    let times = (cluster.nodes[0].process().bytes_read() - before) as f64 / layer.len() as f64;
+    figure("reads of a layer that is pulled in chunks", format!("{times:.2}"));
+    assert!((1.0..=2.0).contains(&times), "the node has read the layer {times} times");
 }

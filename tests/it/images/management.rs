@@ -122,11 +122,11 @@ async fn pruning_spares_the_newest_tags() {
     let prune = ["package", "prune", "image:platform/*", "--tags", "git-*"];
     let rule = ["--keep", "2", "--dry-run"];
     let planned = cluster.cli(&[&prune[..], &rule].concat()).ok().await;
-    assert!(planned.contains("stays: `v1` does not match"), "{planned}");
+    assert!(planned.contains("stays: is the highest version"), "{planned}");
     assert!(planned.contains("1 of 4 manifests would be removed"), "{planned}");
     let rule = ["--keep", "0", "--unpulled", "30d"];
     let planned = cluster.cli(&[&prune[..], &rule].concat()).ok().await;
-    assert!(planned.contains("stays: was pushed on"), "{planned}");
+    assert!(planned.contains("stays: was published on"), "{planned}");
     assert_eq!(image.tags(None).await, all);
 
     let rule = ["--keep", "2", "--output", "json"];
@@ -142,16 +142,20 @@ async fn pruning_spares_the_newest_tags() {
     let digest = signature.digest();
     image.push(&digest, &signature).await;
     cluster.cli(&["package", "keep", ID, digest.as_str(), "--reason", "evidence"]).ok().await;
-    cluster.cli("package prune image:platform/api --keep 0").ok().await;
+    cluster.cli("package prune image:platform/api --keep 0 --force").ok().await;
     assert_eq!(image.tags(None).await, ["git-3"]);
     cluster.assert_explained().await;
 
     // This server has a signature of cosign that its list lacked.
     let listed = admin.get("/api/v1/package?id=image:other/api").await.expect_ok("a list").json();
+    let plan =
+        admin.get("/api/v1/package/prune-plan?id=image:other/api").await.expect_ok("a plan").json();
+    assert_eq!(plan["packages"][0]["releases"][0]["stays"], Value::Null);
     let mut late = listed.clone();
     late["manifests"][0]["digest"] = json!(digest);
     let server = ScriptedServer::start(move |target| {
-        Some(Reply::json(200, if target.contains(".sig") { &late } else { &listed }))
+        let answer = if target.contains(".sig") { &late } else { &listed };
+        Some(Reply::json(200, if target.contains("prune-plan") { &plan } else { answer }))
     })
     .await;
     Cli::new("package prune image:other/api --keep 0").login(&server.url(), "token").ok().await;

@@ -7,6 +7,7 @@ use cratekeeper_tests::{
 use futures::future::join_all;
 
 use super::{anomalies, cargo_with_mirror, checked_file, locked_project};
+use crate::audit::findings::audit_file;
 
 const NAME: &str = "removed-crate";
 /// A working upstream removes at most 20 crates in an hour.
@@ -37,6 +38,10 @@ async fn only_a_lasting_removal_counts() {
     assert_eq!(checked_file(&client, NAME).await, expected);
     upstream.write_file(NAME, &reduced);
 
+    for (version, is_finding) in [("1.0.0", false), ("1.1.0", true)] {
+        let report = audit_file(&client, "", &[&format!("pkg:cargo/{NAME}@{version}")]).await;
+        assert_eq!(report["upgrades"].to_string().contains("REMOVED-"), is_finding, "{report}");
+    }
     cargo_explains_the_removal(&cluster).await;
     a_flood_of_removals_is_ignored(&cluster, &upstream).await;
 }

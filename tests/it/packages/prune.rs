@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use cratekeeper_tests::{
-    Cli, Cluster, FORMATS, MANAGED_FORMATS, Outcome, Setup, kit_address, older_release, prerelease,
-    sample_id, small_image, wait_until,
+    Cli, Cluster, FORMATS, MANAGED_FORMATS, NpmPackage, Outcome, Setup, kit_address, older_release,
+    prerelease, sample_id, small_image, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
 use time::{Date, OffsetDateTime};
 
 const IMAGE: &str = "image:platform/api";
-const OLD_IMAGES: &str = "image:* --unpulled 2d";
+const OLD_IMAGES: &str = "image:* --unpulled 2d --force";
 const NEEDS_LEVEL: &str = "needs feature level 13";
 /// The time to which the clocks jump. No test runs until the end of this day.
 static LATER: LazyLock<OffsetDateTime> = LazyLock::new(|| {
@@ -251,7 +251,7 @@ async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
     ] {
         admin.send(method, &path, None).await.expect_ok(&path);
     }
-    registry.prune("maven:* --keep 0 --unpulled 2d").await;
+    registry.prune("maven:* --keep 0 --unpulled 2d --force").await;
     assert_eq!(registry.versions(&maven).await, snapshots[..3]);
     assert_eq!(registry.package(0, &maven).await["downloads"]["days"], json!([]));
     registry.prune("pypi:* --unpulled 2d").await;
@@ -259,7 +259,7 @@ async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
 
     registry.prune("gem:* --unpulled 2d").await;
     assert_eq!(registry.versions(&gem).await, ["1.0", "2.0.rc2", "2.0.rc3"]);
-    registry.prune("gem:* --keep 0 --unpulled 2d").await;
+    registry.prune("gem:* --keep 0 --unpulled 2d --force").await;
     assert_eq!(registry.versions(&gem).await, ["1.0"]);
 }
 
@@ -279,7 +279,7 @@ async fn prune_trusts_only_the_days_after_an_upgrade() {
         admin.cluster().await["feature_level"].as_u64() >= Some(13)
     })
     .await;
-    let rule = "maven:* --keep 0 --unpulled 2d";
+    let rule = "maven:* --keep 0 --unpulled 2d --force";
     registry.prune(rule).await;
     assert_eq!(registry.versions(&kit).await, ["1-SNAPSHOT"]);
 
@@ -302,7 +302,7 @@ async fn only_administrators_prune_versions_that_have_not_changed() {
     let refused = registry.prune_as(alice.token(), "maven:* --keep 0").await;
     assert!(!refused.success && refused.stdout.is_empty());
     assert!(refused.stderr.contains("only administrators"));
-    let dry_run = "maven:* --keep 0 --dry-run";
+    let dry_run = "maven:* --keep 0 --force --dry-run";
     let planned = registry.prune_as(alice.token(), dry_run).await;
     assert!(planned.success && planned.stdout.contains("1 of 1 versions"));
     let with_tags = "maven:* --keep 0 --tags git-*";
@@ -332,7 +332,7 @@ async fn prune_spares_what_another_node_has_just_served() {
     assert_eq!(registry.tags().await, ["v1"]);
     let file = kit_address("gem", "1.0.rc1");
     other.get(&file).await.expect_ok("a download");
-    registry.prune("gem:* --keep 0 --unpulled 2d").await;
+    registry.prune("gem:* --keep 0 --unpulled 2d --force").await;
     assert_eq!(registry.versions(&kit).await, ["1.0.rc1"]);
 }
 
@@ -354,36 +354,51 @@ async fn prune_removes_nothing_unpulled_while_a_node_is_down() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn prune_names_a_node_of_release_0_3_0() {
-    let Some(mut registry) = Registry::of_release_0_3_0(3).await else {
-        return;
-    };
-    for node in &mut registry.cluster.nodes[..2] {
-        node.use_binary(None);
+async fn prune_spares_what_rules_spare_unless_it_is_forced() {
+    let mut registry = Registry::start(1).await;
+    let admin = registry.cluster.admin();
+    for (name, version, needs) in [
+        ("base", "2.0.0-rc.1", json!({})),
+        ("base", "2.0.0-rc.2", json!({})),
+        ("base", "2.0.0", json!({})),
+        ("ui", "1.0.0-rc.1", json!({"@acme/base": "2.0.0-rc.2"})),
+        ("ui", "1.0.0", json!({"@acme/base": "2.0.0-rc.1"})),
+    ] {
+        let package =
+            NpmPackage::new(&format!("@acme/{name}"), version).field("dependencies", needs);
+        admin.publish(&package).await.expect_ok(name);
+    }
+    let image = admin.image("platform/api");
+    for (tag, content) in [("latest", 30), ("git-1", 40), ("prod", 40), ("git-2", 50)] {
+        image.push(tag, &small_image(content)).await;
     }
     registry.days_later("").await;
-    let line = format!("{OLD_IMAGES} --wait 0");
-    registry.assert_fails(&line, "(older than 0.4.0)").await;
-    registry.assert_fails("gem:* --keep 0", NEEDS_LEVEL).await;
-    assert_eq!(registry.tags().await, ["v1", "v2"]);
+    image.push("prod", &small_image(60)).await;
+
+    let (versions, images) = ("npm:@acme/* --unpulled 2d", "image:* --unpulled 2d");
+    let printed = registry.prune(versions).await.stdout + &registry.prune(images).await.stdout;
+    for reason in
+        ["is needed by npm:@acme/ui 1.0.0", "has the tag `latest`", "is the highest version"]
+    {
+        assert!(printed.contains(&format!("stays: {reason} (see --force)")), "{printed}");
+    }
+    assert_eq!(registry.versions("npm:@acme/base").await, ["2.0.0", "2.0.0-rc.1"]);
+    assert_eq!(registry.tags().await, ["git-1", "latest", "prod", "v2"]);
+
+    for line in [versions, images] {
+        registry.prune(&format!("{line} --force")).await;
+    }
+    assert_eq!(registry.versions("npm:@acme/base").await, ["2.0.0"]);
+    assert_eq!(registry.tags().await, ["prod"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn of_an_older_registry_only_images_are_pruned() {
-    let Some(mut registry) = Registry::of_release_0_3_0(1).await else {
+async fn of_an_older_registry_nothing_is_pruned() {
+    let Some(registry) = Registry::of_release_0_3_0(1).await else {
         return;
     };
-    let (admin, kit) = (registry.cluster.admin(), sample_id("gem", "kit"));
-    admin.must_publish(&kit, "1.0.rc1").await;
-    registry.days_later("").await;
-    let image = admin.image("platform/api");
-    image.get("manifests/v1").await.expect_ok("a pull");
-    let pruned = registry.prune(OLD_IMAGES).await;
-    assert_eq!(pruned.stderr, "", "one node needs no wait");
-    assert_eq!(registry.tags().await, ["v1"]);
-    let versions = "gem:* --keep 0";
-    registry.assert_fails(versions, "older than 0.4.0").await;
-    assert_eq!(registry.versions(&kit).await, ["1.0.rc1"]);
+    registry.assert_fails("image:* --keep 0", "older than 0.7.0").await;
+    assert_eq!(registry.tags().await, ["v1", "v2"]);
 }
 
 /// Returns a registry that has pruned its images after a day with 60,000 pulled manifests.

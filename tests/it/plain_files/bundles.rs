@@ -40,7 +40,7 @@ async fn bundles_and_backups_keep_bytes_and_dates() {
     assert_eq!(answers(&closed, &[INDEX, MISSING]).await, old);
 
     upstream.write(INDEX, "second index");
-    upstream.write("pool/main/g++_1:2.deb", "!<arch>\nfirst");
+    upstream.write("pool/main/g++_1:2.deb", "!<arch>\n\0first");
     let new = answers(&open, &[INDEX, MISSING, PACKAGE]).await;
     assert_eq!(Vec::from_iter(new.iter().map(|it| it.0)), [200, 404, 200]);
     open.admin().recorded("public_file_used", 1).await;
@@ -51,7 +51,7 @@ async fn bundles_and_backups_keep_bytes_and_dates() {
     }
 
     // The vendor signs the package again.
-    upstream.write("pool/main/g++_1:2.deb", "!<arch>\nsigned again");
+    upstream.write("pool/main/g++_1:2.deb", "!<arch>\n\0signed again");
     open.cli("upstream accept").arg(format!("debian/{PACKAGE}")).ok().await;
     let accepted = answers(&open, &[INDEX, MISSING, PACKAGE]).await;
     assert!(accepted[2].1 != new[2].1 && accepted[2].2.ends_with("again"));

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use cratekeeper_tests::{
-    Client, Cluster, FileServer, Reply, Scratch, SweptCluster, UpstreamFault, mirroring_files,
-    record_quiet_day, wait_until,
+    Client, Cluster, FileServer, Reply, Scratch, SweptCluster, UpstreamFault, gzip,
+    mirroring_files, record_quiet_day, serving_files, wait_until,
 };
 use futures::future::join_all;
 use time::{Duration, OffsetDateTime, Time};
@@ -35,6 +35,49 @@ async fn a_fixed_file_keeps_its_first_complete_content() {
     fragments_and_pages_are_never_stored(&admin, &upstream).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_guessed_path_is_revalidated_daily() {
+    let upstream = FileServer::start().await;
+    let setup = serving_files(1).set("upstream.debian", upstream.settings(None));
+    let cluster = setup.with_clocks().start().await;
+    let (admin, paths) = (cluster.admin(), ["1.0/notes.txt", "24.04/SHA256SUMS"]);
+    for path in paths {
+        upstream.write(path, "first");
+        get(&admin, path).await.expect_ok(path);
+    }
+    admin.recorded("public_file_used", 2).await;
+    upstream.write(paths[1], "other");
+
+    cluster.jump(2 * 24 * 60 * 60);
+    let warnings = async || cluster.cli("upstream list").succeeds().await.stderr;
+    wait_until("the change is reported", async || {
+        for path in paths {
+            assert_eq!(get(&admin, path).await.text(), "first");
+        }
+        warnings().await.contains("upstream accept debian/24.04/SHA256SUMS")
+    })
+    .await;
+    assert!(!warnings().await.contains("notes.txt"));
+    assert!(upstream.count(paths[0]) <= 2, "{:?}", upstream.request_lines());
+
+    cluster.cli("upstream accept debian/24.04/SHA256SUMS").ok().await;
+    assert_eq!(warnings().await, "");
+    assert_eq!(get(&admin, paths[1]).await.text(), "other");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_that_arrives_compressed_is_unpacked() {
+    let upstream = FileServer::start().await;
+    let cluster = serving_files(1).set("upstream.debian", upstream.settings(None)).start().await;
+    let (text, packed) = (b"{}".to_vec(), gzip(b"{}"));
+    for (path, expected) in
+        [("index.json", &text), ("1.0/a.json", &text), ("1.0/a.tar.gz", &packed)]
+    {
+        upstream.reply(path, Reply::body(packed.clone()).header("content-encoding", "gzip"));
+        assert_eq!(get(&cluster.admin(), path).await.expect_ok(path).body, *expected, "{path}");
+    }
+}
+
 async fn all_clients_share_one_fetch(admin: &Client, upstream: &FileServer) {
     // Its responses begin before it is complete.
     let content = vec![7; 3 << 20];
@@ -55,30 +98,30 @@ async fn all_clients_share_one_fetch(admin: &Client, upstream: &FileServer) {
 async fn other_content_needs_an_administrator(cluster: &Cluster, upstream: &FileServer) {
     let (admin, path) = (cluster.admin(), "pool/signed@1:2.0.deb");
     let accept = ["upstream", "accept", "debian/pool/signed@1:2.0.deb"];
-    upstream.write(path, "signed");
+    upstream.write(path, "signed\0");
     let unused = cluster.cli(&accept).fails().await;
     assert!(unused.contains("no fixed file with this path"), "{unused}");
-    assert_eq!(get(&admin, path).await.text(), "signed");
+    assert_eq!(get(&admin, path).await.text(), "signed\0");
     wait_for_events(&admin, "public_file_used", "signed", 1).await;
 
     upstream.write(path, "<html>Sign in</html>");
     cluster.cli(&accept).fails().await;
-    upstream.write(path, "signed again");
-    assert_eq!(get(&admin, path).await.text(), "signed");
+    upstream.write(path, "signed again\0");
+    assert_eq!(get(&admin, path).await.text(), "signed\0");
     cluster.cli(&accept).ok().await;
     let dated = format!("debian/{path}@20200101.000100");
     cluster.cli("upstream accept").arg(&dated).ok().await;
 
-    upstream.write(path, "replaced");
+    upstream.write(path, "replaced\0");
     let refused = get(&admin, path).await;
     refused.expect_status(502);
     assert!(refused.text().contains("upstream accept debian/pool/"));
 
-    upstream.write(path, "signed again");
+    upstream.write(path, "signed again\0");
     let has_new_date = async || {
         let answer = get(&admin, path).await;
         let date = answer.header("last-modified");
-        answer.text() == "signed again" && date == Some("Wed, 01 Jan 2020 00:05:00 GMT")
+        answer.text() == "signed again\0" && date == Some("Wed, 01 Jan 2020 00:05:00 GMT")
     };
     wait_until("the accepted file arrives", has_new_date).await;
     wait_for_events(&admin, "public_file_stored", "signed", 1).await;
@@ -90,8 +133,8 @@ async fn an_absence_is_not_remembered(admin: &Client, upstream: &FileServer) {
     let listed = admin.get("/api/v1/upstreams").await.text();
     assert!(!listed.contains("late_1.deb"), "a 404 is no failure: {listed}");
 
-    upstream.write("pool/late_1.deb", "late");
-    wait_until("the file arrives", async || get(admin, "pool/late_1.deb").await.text() == "late")
+    upstream.write("pool/late_1.deb", "late\0");
+    wait_until("the file arrives", async || get(admin, "pool/late_1.deb").await.text() == "late\0")
         .await;
 }
 
@@ -113,23 +156,24 @@ async fn fragments_and_pages_are_never_stored(admin: &Client, upstream: &FileSer
         ("pool/page_1.deb", Reply::body("<!doctype html>"), 502),
         ("pool/title_1.deb", Reply::body("<title>Blocked</title>"), 502),
         ("pool/text_1.deb", as_html("Blocked by your administrator"), 502),
+        ("pool/message_1.deb", Reply::body("Access denied"), 502),
         ("InRelease", as_html("<h1>Blocked</h1>"), 502),
         ("pool/moved_1.deb", Reply::redirect("/login"), 502),
     ] {
-        upstream.write(path, "complete");
+        upstream.write(path, "complete\0");
         upstream.reply(path, reply);
         get(admin, path).await.expect_status(status);
 
         upstream.recover();
         wait_until(&format!("{path} arrives"), async || {
-            get(admin, path).await.text() == "complete"
+            get(admin, path).await.text() == "complete\0"
         })
         .await;
     }
 
     wait_for_events(admin, "public_file_used", "moved_1.deb", 1).await;
     upstream.fail(UpstreamFault::Down);
-    assert_eq!(get(admin, "pool/moved_1.deb").await.text(), "complete");
+    assert_eq!(get(admin, "pool/moved_1.deb").await.text(), "complete\0");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -147,7 +191,7 @@ async fn only_with_a_kind_cleaning_deletes_what_the_upstream_has_deleted() {
     let admin = &registry.admin;
     let names = ["same_1.deb", "deleted_1.deb", "replaced_1.deb", "refused_1.deb"];
     for name in names {
-        upstream.write(name, name);
+        upstream.write(name, format!("{name}\0"));
         for mirror in ["debian", "vendor"] {
             let address = format!("/upstream/{mirror}/{name}");
             admin.get(&address).await.expect_ok(&address);
@@ -156,7 +200,7 @@ async fn only_with_a_kind_cleaning_deletes_what_the_upstream_has_deleted() {
     wait_for_events(admin, "public_file_used", ".deb", 8).await;
 
     upstream.remove("deleted_1.deb");
-    upstream.write("replaced_1.deb", "other content");
+    upstream.write("replaced_1.deb", "other content\0");
     let refusal = Reply::body("<Error><Code>AccessDenied</Code></Error>");
     upstream.reply("refused_1.deb", refusal.with_status(403));
 
@@ -177,7 +221,7 @@ async fn only_with_a_kind_cleaning_deletes_what_the_upstream_has_deleted() {
     }
 
     let kept = admin.get("/upstream/vendor/deleted_1.deb").await;
-    assert_eq!(kept.text(), "deleted_1.deb");
+    assert_eq!(kept.text(), "deleted_1.deb\0");
     get(admin, "deleted_1.deb").await.expect_status(502);
-    assert_eq!(get(admin, "same_1.deb").await.text(), "same_1.deb");
+    assert_eq!(get(admin, "same_1.deb").await.text(), "same_1.deb\0");
 }

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::{get, get_with};
 
-const CONTENT: &str = "0123456789";
+const CONTENT: &str = "0\x0023456789";
 const FIXED: &str = "pool/a_1+b.deb";
 const CHANGING: &str = "InRelease";
 const LATER: &str = "Fri, 01 Jan 2021 00:00:00 GMT";

@@ -14,7 +14,7 @@ const ICONS: &str = "dists/icons@2.tar";
 async fn only_rules_that_name_a_path_or_its_upstream_refuse_it() {
     let upstream = FileServer::start().await;
     for path in [PACKAGE, ICONS, "pool/new.deb"] {
-        upstream.write(path, "content");
+        upstream.write(path, "content\0");
     }
     let cluster = mirroring_files(1, &upstream).start().await;
     let (admin, alice) = (cluster.admin(), cluster.admin().publisher("alice").await);

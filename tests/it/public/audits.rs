@@ -107,6 +107,10 @@ async fn only_readers_get_audits_of_lists_and_trees() {
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
     let (admin, stranger) = (cluster.admin(), cluster.nodes[0].client("wrong"));
+    admin.must_publish("npm:@acme/secret", "1.0.0").await;
+    let confused = admin.post(BULK, &json!({"@acme/secret": ["99.0.0"]})).await;
+    assert!(confused.text().contains("MAL-2026-1"), "a stranger's version passes");
+
     let list = json!({"left-pad": ["1.0.1"], "@acme/secret": ["1.0.0"], "@ACME/secret": ["1.0.0"]});
     stranger.post(BULK, &list).await.expect_status(401);
     assert_eq!(admin.post(BULK, &list).await.expect_ok(BULK).json(), json!({}));

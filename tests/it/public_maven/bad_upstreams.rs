@@ -48,6 +48,19 @@ async fn a_bad_maven_upstream_changes_nothing_that_clients_have() {
     assert_eq!(upstream.files.requests().len(), requests);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_message_never_becomes_a_file_without_a_checksum() {
+    let upstream = MavenUpstream::start().await;
+    let cluster = mirroring_maven(1, &upstream).start().await;
+    for ending in [".pom", ".jar"] {
+        let artifact = "org.example:moved:1.0";
+        upstream
+            .files
+            .write_file(&MavenUpstream::path(artifact, ending), "This repository has moved\n");
+        get(&cluster.admin(), artifact, ending).await.expect_status(502);
+    }
+}
+
 async fn wrong_files_are_not_stored(admin: &Client, upstream: &MavenUpstream) {
     let artifact = "org.example:damaged:1.0";
     upstream.publish(artifact, &[]);

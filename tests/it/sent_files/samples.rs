@@ -160,7 +160,7 @@ impl Upstreams {
 
     /// Adds a fixed and a changing file.
     pub(super) fn add_plain(&self, size: usize) -> [Sample; 2] {
-        ["/pool/kit_1.0_all.deb", "/dists/stable/InRelease"].map(|path| {
+        ["/pool/kit_1.0_all.bin", "/dists/stable/InRelease"].map(|path| {
             let bytes = Bytes::from(noise(size));
             if path.starts_with("/pool") {
                 self.plain.write_file(path, bytes.clone());

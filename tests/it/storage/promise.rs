@@ -1,19 +1,23 @@
 //! The promise of retention, over generated days with restarts, changed rules and a replica that comes and goes: nothing is deleted that was
 //! requested within its `unused` time, that a remaining version needs, or that was not announced. The rest goes.
+//! Neither the scopes of a token nor a scan of all images deletes more, and a version of plain files stays whole.
 
 use std::collections::BTreeMap;
 
-use cratekeeper_tests::{ImageContent, NpmPackage, Scratch, Setup, figure, seed};
+use cratekeeper_tests::{Client, ImageContent, NpmPackage, Scratch, Setup, figure, seed};
 use fastrand::Rng;
+use reqwest::Method;
 use serde_json::json;
 use time::{Date, Duration};
 
 use super::calendar::{Calendar, WAITING_DAYS};
 
 /// Enough for each incident. A round lasts about a week.
-pub(crate) const FEW_ROUNDS: usize = 6;
-const PACKAGES: [&str; 4] = ["npm:base", "npm:lib", "npm:app", "image:api"];
-const RELEASES_PER_ROUND: usize = 12;
+pub(crate) const FEW_ROUNDS: usize = 7;
+const PACKAGES: [&str; 6] =
+    ["npm:base", "npm:lib", "npm:app", "image:api", "image:api", "file:cli"];
+const FILES: [&str; 3] = ["notes.txt", "sdk/1.0-rc1/cli", "sdk/2.0-rc1/cli"];
+const RELEASES_PER_ROUND: usize = 18;
 const UNUSED_DAYS_MAX: i64 = 20;
 const REPLICA: usize = 1;
 
@@ -40,15 +44,20 @@ enum Incident {
     Crash,
     ScaleReplica,
     ChangeRule,
+    Scan,
 }
 
 /// A registry, and what its users know about it.
 struct Company {
     calendar: Calendar,
     random: Rng,
-    rules: [Rule; 2],
+    rules: [Rule; 3],
     remaining: BTreeMap<Name, Release>,
     published: usize,
+    /// Has the scope `sbom` among others.
+    job: Client,
+    /// The image that was last pulled on a day without a scan.
+    running: Option<Name>,
 }
 
 impl Company {
@@ -61,8 +70,21 @@ impl Company {
         calendar.cluster.nodes[REPLICA].start_and_wait().await;
 
         let rule = |format| Rule { format, keep: 1, unused_days: 7, changed_on: calendar.today() };
-        let (rules, random) = (["npm", "image"].map(rule), Rng::with_seed(seed("retention")));
-        Company { calendar, random, rules, remaining: BTreeMap::new(), published: 0 }
+        let (rules, random) =
+            (["npm", "image", "file"].map(rule), Rng::with_seed(seed("retention")));
+        let admin = calendar.cluster.admin();
+        admin.create_account("ci", "publisher").await;
+        let token = json!({"name": "job", "scopes": ["read", "publish-update", "sbom"]});
+        let job = admin.with_token(&admin.create_token("ci", &token).await.1);
+        Company {
+            calendar,
+            random,
+            rules,
+            remaining: BTreeMap::new(),
+            published: 0,
+            job,
+            running: None,
+        }
     }
 
     async fn apply_rules(&self) {
@@ -90,6 +112,14 @@ impl Company {
                 .field("dependencies", json!(BTreeMap::from_iter(named)));
             admin.publish(&package).await.expect_ok("a publish");
             (version, format!("/npm{}", package.tarball_path()), needs)
+        } else if id == "file:cli" {
+            // The folders are versions of a nested package, which the rule matches, too.
+            let version = format!("1.0.0-rc.{}", self.published);
+            for file in FILES {
+                let path = format!("/files/cli/{version}/{file}");
+                admin.send(Method::PUT, &path, Some("content".into())).await.expect_status(201);
+            }
+            (version.clone(), format!("/files/cli/{version}/{}", FILES[1]), None)
         } else {
             let tag = format!("git-{}", self.published);
             let content = ImageContent::with(vec![json!({"tag": tag}).to_string().into()]);
@@ -105,13 +135,26 @@ impl Company {
     async fn request_some(&mut self) {
         let cluster = &self.calendar.cluster;
         cluster.wait_converged().await;
-        for release in self.remaining.values_mut() {
+        for (name, release) in &mut self.remaining {
             if self.random.f64() < 0.15 {
                 let has_replica = cluster.nodes[REPLICA].running();
                 let node = if self.random.bool() && has_replica { REPLICA } else { 0 };
-                cluster.admin_at(node).get(&release.path).await.expect_ok(&release.path);
+                let job = cluster.nodes[node].client(self.job.token());
+                job.get(&release.path).await.expect_ok(&release.path);
                 release.used_on = self.calendar.today();
+                self.running =
+                    (name.0 == "image:api").then(|| name.clone()).or(self.running.take());
             }
+        }
+    }
+
+    /// Pulls all images on the next day, as a copy to another site does.
+    async fn scan(&mut self) {
+        self.calendar.run_after(1).await;
+        self.check_deletions().await;
+        for (_, release) in self.remaining.iter_mut().filter(|(name, _)| name.0 == "image:api") {
+            self.job.get(&release.path).await.expect_ok(&release.path);
+            release.used_on = self.calendar.today();
         }
     }
 
@@ -132,8 +175,9 @@ impl Company {
                 nodes[REPLICA].stop().await;
             }
             Incident::ScaleReplica => nodes[REPLICA].start_and_wait().await,
+            Incident::Scan => self.scan().await,
             Incident::ChangeRule => {
-                let rule = &mut self.rules[self.random.usize(..2)];
+                let rule = &mut self.rules[self.random.usize(..3)];
                 (rule.keep, rule.unused_days) =
                     (rule.keep % 3 + 1, self.random.i64(7..=UNUSED_DAYS_MAX));
                 rule.changed_on = self.calendar.today();
@@ -174,7 +218,13 @@ impl Company {
         for (name, release) in &self.remaining {
             let missing = release.needs.as_ref().filter(|it| !self.remaining.contains_key(*it));
             assert_eq!(missing, None, "a needed version is deleted, but {name:?} remains");
+            if name.0 == "file:cli" {
+                let folders = self.calendar.versions(&format!("file:cli/{}/sdk", name.1)).await;
+                assert_eq!(folders.len(), 2, "{name:?} has lost a folder");
+            }
         }
+        let running = self.running.as_ref();
+        assert!(running.is_none_or(|it| self.remaining.contains_key(it)), "{running:?} still runs");
     }
 
     /// Without requests, only the newest versions remain, and what they need.
@@ -212,6 +262,7 @@ pub(crate) async fn check_promise(setup: Setup, scratch: Scratch, rounds: usize)
                 Incident::Crash,
                 Incident::ScaleReplica,
                 Incident::ChangeRule,
+                Incident::Scan,
             ];
             company.random.shuffle(&mut incidents);
         }

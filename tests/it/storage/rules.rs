@@ -251,3 +251,16 @@ async fn prune_leaves_what_an_owner_keeps() {
     let removed = cluster.faulty_cli("package remove image:shop/api git-1").run().await;
     assert_has(&removed.stderr, &["which an owner kept: a demo"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_limit_on_snapshot_builds_is_named_where_it_matters() {
+    let cluster = Calendar::start(Setup::nodes(1)).await.cluster;
+    let (admin, limit) = (cluster.admin(), "only the newest 30 builds");
+    admin.must_publish("maven:com.acme:kit", "1-SNAPSHOT").await;
+
+    let kept =
+        cluster.cli("package keep maven:com.acme:kit 1-SNAPSHOT --reason pinned").succeeds().await;
+    assert_has(&kept.stderr, &[limit]);
+    let old = admin.get("/maven/com/acme/kit/1-SNAPSHOT/kit-1-20200101.000000-1.jar").await;
+    assert_has(&old.text(), &[limit]);
+}

@@ -1,8 +1,8 @@
 //! Which requests count as a use of a release, and which steps of an operator leave the uses known.
 
 use cratekeeper_tests::{
-    Client, Setup, kit_address, prerelease, sample_id, serving_all_formats, small_image, wait_for,
-    wait_until,
+    Client, Setup, cyclonedx, kit_address, prerelease, sample_id, serving_all_formats, small_image,
+    wait_for, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -69,6 +69,54 @@ async fn descriptions_and_audits_are_uses_unless_the_account_is_ignored() {
     }
     assert_eq!(used(&admin, KIT).await, ["1.0.0", "2.0.0", "2.1.0"]);
     assert!(used(&admin, "anvils").await.is_empty(), "its spellings could fill the record");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_uploaded_list_and_a_pull_by_ci_are_uses() {
+    let calendar = Calendar::start(Setup::nodes(1)).await;
+    let (cluster, admin) = (&calendar.cluster, calendar.cluster.admin());
+    for id in [KIT, "npm:@acme/app"] {
+        admin.must_publish(id, "1.0.0").await;
+    }
+    let path = "/api/v1/package/sbom?id=npm:@acme/app&version=1.0.0";
+    admin.put_json(path, &cyclonedx(&["pkg:npm/%40acme/kit@1.0.0"])).await.expect_ok(path);
+    assert_eq!(used(&admin, KIT).await, ["1.0.0"]);
+
+    admin.image("base").push("1", &small_image(1)).await;
+    calendar.publisher("ci").await;
+    for (name, more, uses) in [("worker", "", 0), ("job", " --scope publish-update", 1)] {
+        let line = format!("token create ci --name {name} --scope read --scope sbom{more}");
+        let created = cluster.cli(&line).succeeds().await;
+        assert_eq!(created.stderr.contains("retention ignores its pulls"), uses == 0);
+        admin
+            .with_token(created.stdout.trim())
+            .image("base")
+            .get("manifests/1")
+            .await
+            .expect_ok(name);
+        assert_eq!(used(&admin, "image:base").await.len(), uses, "{name}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_scan_displaces_no_image_that_pods_run() {
+    let mut calendar = Calendar::start(Setup::nodes(1)).await;
+    let image = calendar.cluster.admin().image("shop/api");
+    for number in 10..22 {
+        image.push(&format!("git-{number}"), &small_image(number)).await;
+    }
+    let rule =
+        r#"{ name = "git", packages = ["image:*"], tags = "git-*", keep = 3, unused = "7d" }"#;
+    calendar.apply(&format!("rule = [{rule}]")).await;
+    for pulled in [12..13, 10..22] {
+        for number in pulled {
+            image.get(&format!("manifests/git-{number}")).await.expect_ok("a pull");
+        }
+        calendar.pass_days(1).await;
+    }
+
+    calendar.delete_after(8).await;
+    assert_eq!(image.tags(None).await, ["git-12", "git-19", "git-20", "git-21"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -73,7 +73,7 @@ impl Upstreams {
         all.python.add(&Wheel::new("pad", "1.0"));
         all.gems.add(&Gem::new("pad", "1.0"));
         all.debian.write("dists/stable/InRelease", "an index");
-        all.debian.write("pool/pad_1.0_all.deb", "a package");
+        all.debian.write("pool/pad_1.0_all.deb", "a package\0");
         all
     }
 

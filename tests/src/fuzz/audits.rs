@@ -1,5 +1,7 @@
 //! Fuzzes reports of the OSV database, and audits. What a report says must survive the stored list, and every audit gets JSON or a sentence.
 
+use std::collections::BTreeSet;
+
 use cratekeeper_domain::{
     AdvisoryUpdate, ChangedReport, Format, PublicAdvisories, UpdatedAdvisories,
 };
@@ -48,7 +50,7 @@ fn add(format: Format, known: PublicAdvisories, report: &[u8]) -> UpdatedAdvisor
 fn answer(audit: &Audit, list: &PublicAdvisories) {
     let mut findings = Findings::new(audit);
     for advisory in list.about(Format::Npm, "pad") {
-        if let Err(rejection) = findings.add("pad", &advisory) {
+        if let Err(rejection) = findings.add("pad", &advisory, &BTreeSet::new()) {
             return must_be_a_sentence(&rejection.sentence);
         }
     }

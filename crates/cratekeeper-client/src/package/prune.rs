@@ -1,7 +1,6 @@
 //! `cratekeeper package prune`: removes old tags of images, and old prereleases of file packages.
 
 mod last_uses;
-mod matching;
 mod plan;
 mod removals;
 mod rule;
@@ -55,12 +54,9 @@ pub(super) async fn run(
         check_requirements(arguments.dry_run, api).await?;
     }
 
-    let mut plans = Vec::new();
-    for id in matching::ids(&pattern, api).await? {
-        plans.push(Plan::read(&id, rule, api).await?);
-    }
+    let plans = Plan::read_all(&pattern, rule, api).await?;
     let rows = Vec::from_iter(
-        plans.iter().flat_map(|plan| plan.verdicts.iter().map(move |it| (plan, it))),
+        plans.iter().flat_map(|plan| plan.releases.iter().map(move |it| (plan, it))),
     );
     if output == Output::Text {
         plan::show(&rows, is_image);
@@ -74,7 +70,7 @@ pub(super) async fn run(
     let Removals { removed, failed, .. } = removals;
     let noun = if is_image { "manifests" } else { "versions" };
     let going = plans.iter().flat_map(Plan::going).count();
-    let planned = Vec::from_iter(rows.iter().map(|(plan, verdict)| plan.to_json(verdict)));
+    let planned = Vec::from_iter(rows.iter().map(|(plan, release)| plan.to_json(release)));
     print::answer(output, &json!({ noun: planned, "removed": removed }), || {
         if arguments.dry_run {
             line(format!("{going} of {} {noun} would be removed", rows.len()));
@@ -95,7 +91,7 @@ mod tests {
     use crate::package::PackageCommand;
     use crate::{Arguments, Command};
 
-    pub(super) fn parsed(line: &str) -> Option<Rule> {
+    fn parsed(line: &str) -> Option<Rule> {
         let line = format!("cratekeeper package prune {line}");
         match Arguments::try_parse_from(line.split(' ')).ok()?.command {
             Command::Package(PackageCommand::Prune(arguments)) => Some(arguments.rule),

@@ -44,7 +44,7 @@ pub(super) async fn run(
         id.image().is_some(),
         "`{id}` is not an image: expected an ID such as `image:platform/api`"
     );
-    let mut manifests = listing::releases(&listing::read_all(&id, api).await?)?;
+    let mut manifests = listing::manifests(&id, api).await?;
     manifests.extend(listing::hidden_manifests(&id, api).await?);
 
     let mut removed = Removed::default();

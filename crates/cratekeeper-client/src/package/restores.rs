@@ -2,6 +2,8 @@
 
 use anyhow::Context;
 use cratekeeper_api::{Keep, KeepRequest, KeptRelease, Package, Restoration};
+use cratekeeper_domain::PackageId;
+use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use serde_json::json;
 
 use super::is_crate;
@@ -37,6 +39,11 @@ pub(super) async fn keep(
         });
     });
 
+    if kept && PackageId::parse(package)?.is_snapshot(&release) {
+        note(format!(
+            "warning: this keeps only the newest {SNAPSHOT_BUILDS_MAX} builds of {release}. To keep one build, deploy it as a release"
+        ));
+    }
     // The tag may have moved since someone kept its image.
     for other in others.into_iter().flatten().filter(|_| reference != release) {
         let (digest, why) = (harmless(&other.release), harmless(&other.reason));

@@ -1,8 +1,9 @@
 //! `cratekeeper sbom worker`: lists the contents of each image that has no list from a worker. It keeps no state: the registry has the queue.
 
-mod hard_links;
 mod layers;
 mod layout;
+mod missed_files;
+mod programs;
 mod syft;
 
 use std::fs::{self, File};
@@ -162,9 +163,9 @@ impl<'a> Worker<'a> {
         // A node that loses power closes no connection.
         let may_pass = |error: &anyhow::Error| is_temporary(error) || error.is::<Elapsed>();
         let files = Retry { is_temporary: may_pass, ..RETRY }.run(download).await?;
-        spawn_blocking(move || layers::check(&files)).await??;
+        let programs = spawn_blocking(move || layers::check(&files)).await??;
 
-        let scanned = self.syft.run().await;
+        let scanned = self.syft.run(programs).await;
         if scanned.is_err() {
             // A terminal and systemd end syft together with this program, which then stops here. That is not the fault of the image.
             sleep(SIGNALED_WITHIN).await;

@@ -36,6 +36,11 @@ pub(super) fn list(list: UpstreamList) {
                 described(failure)
             ));
         }
+        for path in &upstream.replaced_files {
+            note(format!(
+                "warning: `{name}` has replaced {path}, but clients still get the old file. If that path changes regularly, list it in `upstream.{name}.changing`, with every other path that changes, because all others become fixed. Otherwise, check it, and run `cratekeeper upstream accept {name}/{path}`"
+            ));
+        }
         warn_if_full(upstream);
     }
 }

@@ -11,7 +11,7 @@ use crate::format::{Format, names_version};
 use crate::krate::Version;
 use crate::krate::licenses::are_enough;
 use crate::mirror::denials::PackageDenials;
-use crate::mirror::mirrored_facts::MirroredFacts;
+use crate::mirror::mirrored_facts::{MirroredFacts, PublicFacts};
 use crate::mirror::public_advisory::PublicAdvisory;
 use crate::mirror::rule::{Condition, Effect, Rule};
 
@@ -68,6 +68,23 @@ impl<'a, V: Display + PartialEq + ?Sized> PackagePolicy<'a, V> {
             self.matching(facts, now_ms).partition(|rule| rule.effect == Effect::Allow);
         refusing.retain(|rule| !self.is_overridden(rule, &allowing, facts.version));
         refusing
+    }
+
+    /// Returns the rule that refuses a version as an attack: an administrator's denial, or one against what the upstream has removed.
+    pub fn refusing_as_attack(&self, version: &V, removed: bool, now_ms: u64) -> Option<&'a Rule> {
+        let facts = MirroredFacts {
+            version,
+            published_ms: None,
+            removed,
+            license: None,
+            public: PublicFacts::default(),
+        };
+        let is_against_attacks = |rule: &&Rule| rule.is_denial() || rule.is_about_removals();
+        let enforced = self
+            .refusing(&facts, now_ms)
+            .into_iter()
+            .filter(|it| !it.watch && it.effect == Effect::Deny);
+        enforced.filter(is_against_attacks).min_by_key(|rule| rule.is_about_removals())
     }
 
     /// Returns the names of the rules that an exception must name to allow a version.
@@ -227,9 +244,7 @@ mod tests {
     use super::*;
     use crate::limits::DAY_MS;
     use crate::test_registry::{crate_condition, rule, version};
-    use crate::{
-        Advisory, AdvisoryKind, Policy, PublicFacts, Requirement, UpstreamCrateId, UpstreamName,
-    };
+    use crate::{Advisory, AdvisoryKind, Policy, Requirement, UpstreamCrateId, UpstreamName};
 
     pub(super) const NOW_MS: u64 = 100 * DAY_MS;
 

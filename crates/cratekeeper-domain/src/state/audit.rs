@@ -139,7 +139,7 @@ impl Audit {
 /// State of the stream `findings`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ReportedFindings {
-    /// IDs and aliases.
+    /// IDs and aliases. An attack also has an entry for each package that it has reached.
     pub advisories: BTreeSet<String>,
     /// Those that were compared at least once.
     pub ecosystems: BTreeSet<Ecosystem>,

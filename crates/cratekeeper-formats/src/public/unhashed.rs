@@ -46,7 +46,7 @@ pub fn seems_complete(
     })
 }
 
-/// Returns whether a file begins like a web page, although its name promises something else.
+/// Returns whether a file begins like a web page or a message, although its name promises something else.
 fn is_unexpected_page(name: &str, beginning: &[u8], is_html: bool) -> bool {
     let text = String::from_utf8_lossy(beginning).to_ascii_lowercase();
 
@@ -59,17 +59,21 @@ fn is_unexpected_page(name: &str, beginning: &[u8], is_html: bool) -> bool {
         rest = after.trim_start();
     }
 
-    // Some servers send every file as `text/html`, so the content must agree.
     let is_text = !text.contains(|it: char| it.is_control() && !it.is_whitespace());
-    let fits_header = match name.rsplit_once('.').map_or("", |(_, ending)| ending) {
+    let is_misplaced = match name.rsplit_once('.').map_or("", |(_, ending)| ending) {
         "html" | "htm" | "xhtml" => return false,
-        "xml" | "pom" | "svg" => false,
-        "deb" | "rpm" | "apk" | "gz" | "tgz" | "xz" | "zst" | "bz2" | "zip" | "whl" | "jar" => {
-            is_text
+        "pom" => is_text && !rest.is_empty() && !rest.starts_with('<'),
+        "module" => is_text && !rest.is_empty() && !rest.starts_with('{'),
+        "xml" | "svg" => false,
+        "deb" | "rpm" | "apk" | "gz" | "tgz" | "xz" | "zst" | "bz2" | "zip" | "whl" | "jar"
+        | "aar" | "war" | "ear" => {
+            // An executable JAR begins with a script.
+            is_text && !rest.starts_with("#!") && (is_html || !rest.is_empty())
         }
-        _ => is_text && rest.starts_with('<') && !text.contains("<?"),
+        // Some servers send every file as `text/html`, so the content must agree.
+        _ => is_html && is_text && rest.starts_with('<') && !text.contains("<?"),
     };
-    (is_html && fits_header) || FIRST_TAGS.iter().any(|tag| rest.starts_with(tag))
+    is_misplaced || FIRST_TAGS.iter().any(|tag| rest.starts_with(tag))
 }
 
 #[cfg(test)]

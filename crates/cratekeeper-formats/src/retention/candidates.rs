@@ -21,6 +21,10 @@ pub(super) struct Candidate<'a> {
     pub(super) built_at_ms: Option<u64>,
     pub(super) used_on: u32,
     pub(super) pulls: Pulls,
+    /// Without days on which many manifests were pulled. So a scan leaves these as they are.
+    pub(super) single_pulls: Pulls,
+    /// Rules can match its tag `latest`.
+    pub(super) is_expendable: bool,
     /// Whether it takes one of the places that `keep` offers. What new builds cannot use must not displace what they can.
     pub(super) counts: bool,
     /// Why it stays, whatever the rules are.
@@ -45,7 +49,20 @@ pub(super) struct Pulls {
     pub(super) possible: Option<u32>,
 }
 
+impl Pulls {
+    /// Adds the pulls of a part or a signature. `is_exclusive` means that no other index names it.
+    pub(super) fn add(&mut self, part: Pulls, is_exclusive: bool) {
+        self.possible = self.possible.max(part.possible);
+        self.certain = self.certain.max(part.certain.filter(|_| is_exclusive));
+    }
+}
+
 impl Candidate<'_> {
+    /// Clients pull `latest` if they name no tag.
+    fn matches(&self, rule: &RetentionRule, tag: &ReleaseTag) -> bool {
+        matches(rule, &tag.name) && (self.is_expendable || tag.name != "latest")
+    }
+
     /// Returns since when the rule matches it, if it does.
     pub(super) fn matched_at_ms(&self, rule: &RetentionRule) -> Option<u64> {
         match self.kind {
@@ -53,7 +70,7 @@ impl Candidate<'_> {
             Kind::Final => (rule.versions == VersionSelection::All).then_some(self.published_at_ms),
             Kind::Untagged => rule.untagged.then_some(self.published_at_ms),
             Kind::Tagged => {
-                let matching = self.tags.iter().filter(|tag| matches(rule, &tag.name));
+                let matching = self.tags.iter().filter(|tag| self.matches(rule, tag));
                 matching.map(|tag| tag.set_at_ms).max()
             }
         }
@@ -80,26 +97,18 @@ pub(super) fn apply<'a>(
         let is_newest = among_highest(counted.clone().copied().collect(), keep);
         let is_built_last = among_highest(counted.clone().filter_map(build).collect(), keep);
 
-        let rivals = Vec::from_iter(counted.map(|(_, at)| &candidates[*at]));
-        let scanned_on = day_of_scan(&rivals, keep);
-        // After a scan, only the newest stay. They can be running, because a busy day looks the same once older images are gone.
-        let rank = |image: &Candidate, day: Option<u32>| {
-            Some((day?, (day == scanned_on).then_some(image.published_at_ms)))
-        };
-        let pulls = rivals.iter().filter_map(|it| rank(it, it.pulls.certain));
-        let is_pulled_last = among_highest(pulls.collect(), keep);
+        let was_pulled_last =
+            among_pulled_last(&Vec::from_iter(counted.map(|(_, at)| &candidates[*at])), keep);
 
         for (time_ms, at) in matched {
             let candidate = &candidates[at];
-            let other_tag = candidate.tags.iter().find(|tag| !matches(rule, &tag.name));
+            let other_tag = candidate.tags.iter().find(|tag| !candidate.matches(rule, tag));
             let is_new =
                 is_newest((time_ms, at)) || build(&(time_ms, at)).is_some_and(&is_built_last);
-            let was_pulled_last =
-                rank(candidate, candidate.pulls.possible).is_some_and(&is_pulled_last);
             let reason = (candidate.protection)
                 .or(other_tag.copied().map(|tag| StayReason::Tag(&tag.name)))
                 .or(is_new.then_some(StayReason::Newest(&rule.name)))
-                .or(was_pulled_last.then_some(StayReason::PulledLast(&rule.name)));
+                .or(was_pulled_last(candidate).then_some(StayReason::PulledLast(&rule.name)));
             let goes = RetentionOutcome::Goes {
                 day: first_day_unused(candidate.used_on.max(known_since), rule, pauses),
                 rule: &rule.name,
@@ -127,6 +136,24 @@ pub fn after_pauses(began_on: u32, mut day: u32, pauses: &[Range<u32>]) -> u32 {
     day
 }
 
+/// Returns a test whether an image is one of the `keep` that were pulled last, either on any day, or on a day without a scan.
+fn among_pulled_last(rivals: &[&Candidate], keep: usize) -> impl Fn(&Candidate) -> bool + use<> {
+    let scanned_on = day_of_scan(rivals, keep);
+    // Of a scan, only the newest stay. They can be running, because a busy day looks the same once older images are gone.
+    let rank = move |image: &Candidate, day: Option<u32>| {
+        Some((day?, (day == scanned_on).then_some(image.published_at_ms)))
+    };
+    let is_last =
+        among_highest(rivals.iter().filter_map(|it| rank(it, it.pulls.certain)).collect(), keep);
+    let is_last_single =
+        among_highest(rivals.iter().filter_map(|it| it.single_pulls.certain).collect(), keep);
+
+    move |image: &Candidate| {
+        rank(image, image.pulls.possible).is_some_and(&is_last)
+            || image.single_pulls.possible.is_some_and(&is_last_single)
+    }
+}
+
 /// Returns the day on which all images were pulled that existed then. Such a day does not show which of them run.
 fn day_of_scan(images: &[&Candidate], keep: usize) -> Option<u32> {
     let day = images.iter().filter_map(|it| it.pulls.certain).min()?;
@@ -139,7 +166,7 @@ fn day_of_scan(images: &[&Candidate], keep: usize) -> Option<u32> {
 }
 
 /// Returns a test whether a key is at least as high as the lowest of the `count` highest `keys`. If there are fewer, every key is.
-pub(super) fn among_highest<K: Ord + Copy>(mut keys: Vec<K>, count: usize) -> impl Fn(K) -> bool {
+fn among_highest<K: Ord + Copy>(mut keys: Vec<K>, count: usize) -> impl Fn(K) -> bool {
     keys.sort_unstable_by_key(|key| Reverse(*key));
     let lowest = count.checked_sub(1).map(|last| keys.get(last).copied());
     move |key| lowest.is_some_and(|lowest| Some(key) >= lowest)

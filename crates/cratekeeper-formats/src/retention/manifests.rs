@@ -14,15 +14,15 @@ use crate::image::attached::{subject_of, tags_about};
 /// The manifests of an image, by their positions in the list. A manifest belongs to the indexes that name it, and to what it describes.
 pub struct ManifestGraph<'a> {
     manifests: &'a [ReleaseFacts],
-    pub(super) links: Vec<Links<'a>>,
+    links: Vec<Links<'a>>,
 }
 
 #[derive(Clone, Default)]
-pub(super) struct Links<'a> {
+struct Links<'a> {
     parts: Vec<usize>,
-    pub(super) indexes: Vec<usize>,
+    indexes: Vec<usize>,
     /// What it describes, as a referrer or by a tag of cosign.
-    pub(super) subjects: Vec<usize>,
+    subjects: Vec<usize>,
     /// Its tags, except for those that only attach it to a subject here.
     own_tags: Vec<&'a ReleaseTag>,
     /// The manifests whose index or subject it is.
@@ -101,26 +101,16 @@ impl<'a> ManifestGraph<'a> {
         found
     }
 
-    /// Returns a manifest and all that it names, also through other indexes.
-    pub(super) fn with_parts(&self, manifest: usize) -> BTreeSet<usize> {
-        self.reachable(manifest, false)
-    }
-
     /// Returns a manifest and all that can go with it: its parts, and what describes any of them.
     pub fn with_belongings(&self, manifest: usize) -> Vec<&'a ReleaseFacts> {
-        let all = self.manifests;
-        self.reachable(manifest, true).into_iter().map(|at| &all[at]).collect()
-    }
-
-    fn reachable(&self, manifest: usize, with_signatures: bool) -> BTreeSet<usize> {
         let (mut found, mut left) = (BTreeSet::new(), vec![manifest]);
         while let Some(next) = left.pop() {
             if found.insert(next) {
-                let links = &self.links[next];
-                left.extend(if with_signatures { &links.belongings } else { &links.parts });
+                left.extend(&self.links[next].belongings);
             }
         }
-        found
+        let all = self.manifests;
+        found.into_iter().map(|at| &all[at]).collect()
     }
 
     /// Returns the manifests as units, in the order of removal.
@@ -198,16 +188,15 @@ impl<'a> ManifestGraph<'a> {
         let mut all: Vec<Candidate> = alone.collect();
 
         for &at in upward {
-            let (used_on, pulls) = (all[at].used_on, all[at].pulls);
+            let Candidate { used_on, pulls, single_pulls, .. } = all[at];
             let kept = (all[at].protection).filter(|it| matches!(it, StayReason::Kept(_)));
             for holder in self.links[at].holders() {
                 let whole = &mut all[holder];
                 whole.used_on = whole.used_on.max(used_on);
                 whole.protection = kept.or(whole.protection);
-                whole.pulls.possible = whole.pulls.possible.max(pulls.possible);
-                if self.links[at].indexes == [holder] {
-                    whole.pulls.certain = whole.pulls.certain.max(pulls.certain);
-                }
+                let is_exclusive = self.links[at].indexes == [holder];
+                whole.pulls.add(pulls, is_exclusive);
+                whole.single_pulls.add(single_pulls, is_exclusive);
             }
         }
         all
@@ -220,7 +209,10 @@ impl<'a> ManifestGraph<'a> {
             || (manifest.subject.is_some() && tags.is_empty());
         let is_image = !self.belongs(at) && manifest.subject.is_none();
         // containerd sends only `HEAD` for an image that it has pulled before.
-        let checked_on = manifest.pulled_on.and(manifest.downloaded_on).filter(|_| is_image);
+        let pulls = |certain: Option<u32>| {
+            let checked_on = certain.and(manifest.downloaded_on).filter(|_| is_image);
+            Pulls { certain, possible: certain.max(checked_on) }
+        };
 
         Candidate {
             kind: if tags.is_empty() { Kind::Untagged } else { Kind::Tagged },
@@ -228,15 +220,15 @@ impl<'a> ManifestGraph<'a> {
             published_at_ms: manifest.published_at_ms,
             built_at_ms: manifest.built_at_ms,
             used_on: manifest.used_on(),
-            pulls: Pulls {
-                certain: manifest.pulled_on,
-                possible: manifest.pulled_on.max(checked_on),
-            },
+            pulls: pulls(manifest.pulled_on),
+            single_pulls: pulls(manifest.pulled_alone_on),
+            is_expendable: manifest.is_expendable,
             counts: is_image && !describes_unknown && !manifest.is_withdrawn,
             protection:
                 (manifest.kept.as_deref().map(StayReason::Kept))
-                    .or(is_highest.then_some(StayReason::Highest))
-                    .or(describes_unknown.then_some(StayReason::UnknownSubject))
+                    .or((is_highest && !manifest.is_expendable).then_some(StayReason::Highest))
+                    .or((describes_unknown && !manifest.is_expendable)
+                        .then_some(StayReason::UnknownSubject))
                     .or((manifest.tags.len() > TAGS_PER_REMOVAL_MAX)
                         .then_some(StayReason::TooManyTags)),
         }

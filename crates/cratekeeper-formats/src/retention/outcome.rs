@@ -30,6 +30,8 @@ pub enum StayReason<'a> {
     /// With the owner's reason.
     Kept(&'a str),
     Highest,
+    /// With the path of the enclosing version.
+    FolderOf(&'a str),
     /// A tag that the rule does not match.
     Tag(&'a str),
     /// With the name of the rule.
@@ -76,6 +78,7 @@ impl fmt::Display for StayReason<'_> {
             StayReason::NoRule => f.write_str("matches no rule"),
             StayReason::Kept(reason) => write!(f, "is kept by an owner: {reason}"),
             StayReason::Highest => f.write_str("is the highest version"),
+            StayReason::FolderOf(path) => write!(f, "is a folder of the version `{path}`"),
             StayReason::Tag(tag) => write!(f, "has the tag `{tag}`"),
             StayReason::Newest(rule) => write!(f, "is one of the newest for the rule `{rule}`"),
             StayReason::PulledLast(rule) => {

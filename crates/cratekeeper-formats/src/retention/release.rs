@@ -13,6 +13,8 @@ pub struct ReleaseFacts {
     pub downloaded_on: Option<u32>,
     /// Day of the last `GET` of a manifest. Clients also send `HEAD` and `PUT` for images that nothing runs.
     pub pulled_on: Option<u32>,
+    /// The same, but without days on which many manifests of the image were pulled.
+    pub pulled_alone_on: Option<u32>,
     /// When an image was built. Only needed where images were pushed in another order, as in a migration.
     pub built_at_ms: Option<u64>,
     /// Day of an import from a registry that did not report the last download. That may have been just before.
@@ -21,6 +23,10 @@ pub struct ReleaseFacts {
     pub restored_on: Option<u32>,
     /// Why an owner keeps it.
     pub kept: Option<String>,
+    /// For plain files, the path of the version that it is a folder of, such as `app/512`.
+    pub folder_of: Option<String>,
+    /// Neither the highest version nor the tag `latest` protects it.
+    pub is_expendable: bool,
     /// It is yanked or blocked, so new builds cannot choose it.
     pub is_withdrawn: bool,
     /// Tags of an image or of npm, or branches of a Go module.

@@ -11,11 +11,9 @@ use crate::wildcard::fits;
 /// Length of a short commit ID. Numbers of this length are commits, dates or timestamps.
 const BUILD_DIGITS_MIN: usize = 7;
 
-/// No rule matches `latest`, which clients pull if they name no tag.
 pub(super) fn matches(rule: &RetentionRule, tag: &str) -> bool {
     let is_release = || version_in(tag).is_some_and(|version| !is_prerelease(version));
     rule.tags.iter().any(|pattern| fits(pattern, tag))
-        && tag != "latest"
         && (rule.versions == VersionSelection::All || !is_release())
 }
 

@@ -202,6 +202,27 @@ fn a_scan_of_all_images_holds_only_the_newest() {
 }
 
 #[test]
+fn a_scan_displaces_no_image() {
+    let id = PackageId::parse("image:api").unwrap();
+    for seed in 0..500 {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let mut images = random_releases(&mut random, true);
+        images.iter_mut().for_each(|it| it.pulled_alone_on = it.pulled_on);
+        let rules = [random_rule(&mut random, true)];
+        let before = removals(&plan(&id, &images, &rules, 0, &[]), images.len());
+
+        for image in &mut images {
+            (image.pulled_on, image.downloaded_on) = (Some(300), Some(300));
+        }
+        let after = removals(&plan(&id, &images, &rules, 0, &[]), images.len());
+        for (earlier, later) in before.into_iter().zip(after) {
+            let day = |removal: Option<(u32, usize)>| removal.map_or(u32::MAX, |it| it.0);
+            assert!(day(earlier) <= day(later), "{seed}");
+        }
+    }
+}
+
+#[test]
 fn only_what_no_other_manifest_needs_is_left_over() {
     let mut all =
         daily("sha256:1 git-1, two git-2, own, shared, arm git-arm, sig sha256-1.sig, sbom");

@@ -11,16 +11,16 @@ use super::outcome::{RetentionOutcome, StayReason, Unit};
 use super::release::ReleaseFacts;
 
 /// The spellings and platforms of a version.
-pub(super) struct VersionGroup {
+struct VersionGroup {
     /// Positions in the list of releases, in ascending order.
-    pub(super) members: Vec<usize>,
-    pub(super) is_prerelease: bool,
+    members: Vec<usize>,
+    is_prerelease: bool,
     is_valid: bool,
 }
 
 impl VersionGroup {
     /// Groups all versions of a package. The lowest comes first.
-    pub(super) fn all(id: &PackageId, releases: &[ReleaseFacts]) -> Vec<VersionGroup> {
+    fn all(id: &PackageId, releases: &[ReleaseFacts]) -> Vec<VersionGroup> {
         let format = id.format();
         // Any text is a version of plain files, such as `v2` or a commit, and has no other spelling.
         let is_free = format.facts().is_opaque;
@@ -48,24 +48,24 @@ impl VersionGroup {
         groups.map(group).collect()
     }
 
-    pub(super) fn releases<'a>(
+    fn releases<'a>(
         &self,
         all: &'a [ReleaseFacts],
     ) -> impl Iterator<Item = &'a ReleaseFacts> + Clone {
         self.members.iter().map(move |at| &all[*at])
     }
 
-    pub(super) fn is_usable(&self, all: &[ReleaseFacts]) -> bool {
+    fn is_usable(&self, all: &[ReleaseFacts]) -> bool {
         self.releases(all).any(|release| !release.is_withdrawn)
     }
 
     /// Returns why an owner keeps one of the versions.
-    pub(super) fn kept<'a>(&self, all: &'a [ReleaseFacts]) -> Option<&'a str> {
+    fn kept<'a>(&self, all: &'a [ReleaseFacts]) -> Option<&'a str> {
         self.releases(all).find_map(|it| it.kept.as_deref())
     }
 
     /// Returns the first tag in the alphabet that names one of the versions.
-    pub(super) fn tag<'a>(&self, all: &'a [ReleaseFacts]) -> Option<&'a str> {
+    fn tag<'a>(&self, all: &'a [ReleaseFacts]) -> Option<&'a str> {
         let tags = self.releases(all).flat_map(|release| &release.tags);
         tags.map(|tag| tag.name.as_str()).min()
     }
@@ -79,9 +79,11 @@ impl VersionGroup {
     fn candidate<'a>(&self, all: &'a [ReleaseFacts], is_highest: bool) -> Candidate<'a> {
         let times = self.releases(all).map(|release| release.published_at_ms);
         let uses = self.releases(all).map(ReleaseFacts::used_on);
+        let first = &all[self.members[0]];
         let protection = (self.kept(all).map(StayReason::Kept))
+            .or(first.folder_of.as_deref().map(StayReason::FolderOf))
             .or((!self.is_valid).then_some(StayReason::InvalidVersion))
-            .or(is_highest.then_some(StayReason::Highest))
+            .or((is_highest && !first.is_expendable).then_some(StayReason::Highest))
             .or(self.tag(all).map(StayReason::Tag));
         Candidate {
             kind: if self.is_prerelease { Kind::Prerelease } else { Kind::Final },
@@ -90,6 +92,8 @@ impl VersionGroup {
             built_at_ms: None,
             used_on: uses.max().unwrap_or_default(),
             pulls: Pulls::default(),
+            single_pulls: Pulls::default(),
+            is_expendable: first.is_expendable,
             counts: self.is_valid && self.is_usable(all),
             protection,
         }

@@ -18,6 +18,8 @@ pub(super) const HAS_DOUBTS_PROPERTY: &str = "cratekeeper:marks-unchecked";
 pub(super) const WITHOUT_URL_PROPERTY: &str = "cratekeeper:entries-without-url";
 /// Property of the document, once for each local crate. As components, scanners and older releases would take them for public ones.
 pub(super) const LOCAL_CRATE_PROPERTY: &str = "cratekeeper:local-crate";
+/// Property of the document, with the paths of the unexplained Rust programs. Spaces separate them, and there can be none.
+pub(super) const PROGRAMS_PROPERTY: &str = "cratekeeper:rust-programs";
 
 const ENCODED: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_').remove(b'~').remove(b':');
@@ -32,6 +34,10 @@ impl Sbom {
         for Component { name, version, .. } in &self.local_crates {
             let value = format!("{name}@{version}");
             properties.push(json!({"name": LOCAL_CRATE_PROPERTY, "value": value}));
+        }
+        if let Some(paths) = &self.programs {
+            let value = Vec::from_iter(paths.iter().map(String::as_str)).join(" ");
+            properties.push(json!({"name": PROGRAMS_PROPERTY, "value": value}));
         }
         let mut metadata = json!({"properties": properties});
         if let Some([name, version, time]) = subject {

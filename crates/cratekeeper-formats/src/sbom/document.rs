@@ -5,7 +5,9 @@ use std::mem::take;
 
 use cratekeeper_domain::{Rejection, decode_text};
 
-use super::cyclonedx::{HAS_DOUBTS_PROPERTY, LOCAL_CRATE_PROPERTY, WITHOUT_URL_PROPERTY};
+use super::cyclonedx::{
+    HAS_DOUBTS_PROPERTY, LOCAL_CRATE_PROPERTY, PROGRAMS_PROPERTY, WITHOUT_URL_PROPERTY,
+};
 use super::entry::Entry;
 use super::fields::{read_json, read_xml};
 use super::{OperatingSystem, SBOM_BYTES_MAX, SBOM_PACKAGES_MAX, Sbom};
@@ -80,6 +82,7 @@ struct Document {
     has_doubts: bool,
     /// Each as `NAME@VERSION`.
     local_crates: Vec<String>,
+    programs: Option<String>,
     /// Number of the licenses in `entries`.
     licenses: usize,
     /// Texts of the property, reference or relationship that is being read. Its keys can have any order.
@@ -155,6 +158,7 @@ impl Document {
             _ if first == WITHOUT_URL_PROPERTY => self.nameless = second.parse().ok(),
             _ if first == HAS_DOUBTS_PROPERTY => self.has_doubts = true,
             _ if first == LOCAL_CRATE_PROPERTY => self.local_crates.push(second),
+            _ if first == PROGRAMS_PROPERTY => self.programs = Some(second),
             _ => {}
         }
     }
@@ -255,6 +259,9 @@ impl Document {
         sbom.systems.extend(self.systems);
         for (name, version) in self.local_crates.iter().filter_map(|it| it.split_once('@')) {
             sbom.add_local_crate(name, version);
+        }
+        if let Some(paths) = &self.programs {
+            sbom.add_programs(paths.split_whitespace());
         }
 
         match self.nameless {

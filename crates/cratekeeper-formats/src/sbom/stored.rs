@@ -26,6 +26,8 @@ struct StoredList<Licenses> {
     others: Option<Vec<(Component, Licenses)>>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     local_crates: BTreeSet<Component>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    programs: Option<BTreeSet<String>>,
 }
 
 impl Sbom {
@@ -39,6 +41,7 @@ impl Sbom {
             components,
             others: Some(others),
             local_crates: self.local_crates,
+            programs: self.programs,
         };
         let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
         encoder.write_all(&serde_json::to_vec(&list)?)?;
@@ -73,6 +76,7 @@ impl Sbom {
             systems: list.systems,
             nameless: list.without_url,
             local_crates: list.local_crates,
+            programs: list.programs,
         };
         if list.others.is_none() {
             sbom.infer_doubts();

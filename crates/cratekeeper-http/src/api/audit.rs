@@ -18,10 +18,9 @@ use http::Uri;
 use tokio::runtime::Handle;
 
 use crate::api::package::{PackageParameter, ReleaseParameter};
-use crate::api::sbom::{READING, name_ecosystems, receive};
+use crate::api::sbom::{READING, name_ecosystems, note_listed, receive};
 use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
-use crate::request::downloader::note_locked;
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::releases::resolve;
 use crate::request::lookup::{as_published, catch_up, owners};
@@ -131,19 +130,11 @@ pub(crate) async fn file(
 
     let received = receive(&app, &caller, request).await?;
     name_ecosystems(&app, &caller, &received).await?;
-    let visible = visibility.clone();
-    let noting = read_blocking(&app, move |app| {
-        for component in received.components() {
-            if let Some(id) = component.package_id() {
-                note_locked(app, Some(&caller), &visible, &id, &component.version)?;
-            }
-        }
-        Ok(received)
-    });
-    let list = noting.await?;
+    let list = note_listed(&app, caller, received).await?;
 
     let gaps = Gap::in_list(&list, None);
     let contents = Contents {
+        is_partial: list.is_partial(),
         list,
         gaps: gaps.iter().map(|gap| gap.to_api(None)).collect(),
         is_file: true,

@@ -9,6 +9,7 @@ pub mod list;
 pub mod manifests;
 pub(crate) mod overview;
 pub mod owners;
+pub(crate) mod prune_plan;
 pub mod retention;
 pub mod sole_owners;
 pub mod versions;

@@ -32,10 +32,12 @@ use crate::error::ApiError;
 use crate::limits::{AUDITED_PACKAGES_MAX, SBOM_READERS_MAX, SBOMS_PARSED_MAX};
 use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
+use crate::request::downloader::note_locked;
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::as_published;
 use crate::request::lookup::releases::resolve;
 use crate::request::query::parameter;
+use crate::request::read_blocking::read_blocking;
 use crate::uploads::{Publication, UploadSpace, Uploads, receive_file, validate_file};
 
 const CYCLONEDX: &str = "application/vnd.cyclonedx+json";
@@ -93,7 +95,7 @@ pub(crate) async fn upload(
     let nothing = SpooledFile::in_memory(Vec::new());
     caller.dry_run(target.command(&nothing, 0)).await?;
 
-    let list = receive(&app, &caller, request).await?;
+    let list = note_listed(&app, caller.clone(), receive(&app, &caller, request).await?).await?;
     let packages = list.packages();
     let doubtful = list.components().filter(|it| !it.is_file() && it.unchecked().is_some());
     let unchecked = doubtful.fold(list.nameless(), |count, _| count + 1);
@@ -271,6 +273,24 @@ pub(crate) async fn receive(
         Ok(sbom::read(&bytes)?)
     })
     .await?
+}
+
+/// Notes the use of the private versions in a list. A build with a warm cache does not download them.
+pub(crate) async fn note_listed(
+    app: &Arc<App>,
+    caller: Caller,
+    list: Sbom,
+) -> Result<Sbom, ApiError> {
+    let noting = read_blocking(app, move |app| {
+        let visibility = visibility_for(app, Some(&caller));
+        for component in list.components() {
+            if let Some(id) = component.package_id() {
+                note_locked(app, Some(&caller), &visibility, &id, &component.version)?;
+            }
+        }
+        Ok(list)
+    });
+    noting.await
 }
 
 /// Lets the nodes maintain the advisories of all ecosystems in a list.

@@ -60,6 +60,7 @@ pub fn all(app: &App, sees_details: bool) -> Vec<Upstream> {
 
 /// A failure can name internal hosts and files, and whatever another client has asked for.
 fn hide_details(upstream: &mut Upstream) {
+    upstream.replaced_files.clear();
     let of_advisories = upstream.advisories.as_mut().and_then(|it| it.failure.as_mut());
     for failure in upstream.last_failure.iter_mut().chain(of_advisories) {
         failure.subject = None;
@@ -106,6 +107,7 @@ fn public_to_api(mirror: &PublicMirror, app: &App) -> Upstream {
         has_advisories: facts.is_in_osv.then(|| app.mirrors.osv.has_source()),
         free_bytes: Some(mirror.files.free_bytes()),
         full: mirror.files.is_full(),
+        replaced_files: mirror.replaced_files(),
         index,
         last_failure: mirror.measures.last_failure(),
         advisories: app.mirrors.osv.status(upstream.format()),
@@ -133,6 +135,7 @@ fn state_to_api(name: &UpstreamName, offline: bool, health: &Health, space: Spac
         failures: health.failures,
         paused_seconds: health.pause().as_secs_f64().ceil() as u64,
         last_failure: None,
+        replaced_files: Vec::new(),
         advisories: None,
         stored_bytes: Some(space.stored_bytes),
         stored_bytes_limit: Some(space.limit_bytes),

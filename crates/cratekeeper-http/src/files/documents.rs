@@ -10,6 +10,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_base::{SizedCache, memory};
+use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_domain::{Checksum, Format, PackageId, PublishedFile};
 use cratekeeper_formats::package::PackageListing;
 use cratekeeper_services::app::ReadAccess;
@@ -290,8 +291,12 @@ pub(crate) async fn find_file(
     find()?.ok_or_else(|| {
         let what = id.in_words().replacen("the ", "", 1);
         // The same for a hidden package.
-        let missing =
-            ApiError::missing(format!("there is no file `{name}` of {what} in this registry"));
+        let mut sentence = format!("there is no file `{name}` of {what} in this registry");
+        if version.is_some_and(|it| id.is_snapshot(it)) {
+            sentence +=
+                &format!(". It keeps only the newest {SNAPSHOT_BUILDS_MAX} builds of a snapshot");
+        }
+        let missing = ApiError::missing(sentence);
         let wanted = version.map_or(VersionRequest::WithFile(name), VersionRequest::Named);
         or_removed(request, id, wanted, missing)
     })

@@ -84,6 +84,7 @@ pub(super) fn describe<'a>(
 ) -> FileResponse<'a> {
     FileResponse {
         etag: Some(format!("\"{digest}\"")),
+        is_layer: true,
         ..FileResponse::new(&app.store, &head.method, &head.headers, digest.checksum(), Some(bytes))
     }
 }

@@ -138,9 +138,8 @@ pub(super) async fn read_cached(
         return read(app, object, part.unwrap_or(0..bytes)).await;
     };
     let file = StoredFile::in_object(checksum, object, bytes);
-    let opened = app.store.read_cached(file, part).await;
-    let (_, pieces) = opened.inspect_err(|error| note_loss(app, object, error))?;
-    Ok(pieces)
+    let opened = app.store.read_layer(file, part).await;
+    opened.inspect_err(|error| note_loss(app, object, error))
 }
 
 /// If the store has lost an object, the node no longer reports that it exists.

@@ -41,6 +41,8 @@ pub struct FileResponse<'a> {
     /// Whether the mirror must fetch the file, even if the client has it.
     pub is_new: bool,
     pub has_ranges: bool,
+    /// Whether its clients verify what they have put together from ranges.
+    pub is_layer: bool,
     /// The package and the name of a public file.
     pub public: Option<(&'a PublicId, &'a str)>,
 }
@@ -91,6 +93,7 @@ impl<'a> FileResponse<'a> {
             is_fixed: true,
             is_new: false,
             has_ranges: true,
+            is_layer: false,
             public: None,
         }
     }
@@ -143,6 +146,7 @@ impl<'a> FileResponse<'a> {
         };
         // A client that has left early can have corrupt bytes that no node has noticed.
         if let (Some(rest), Some(checksum)) = (&part, &self.checksum)
+            && !self.is_layer
             && rest.start > 0
             && rest.end - rest.start > VERIFIED_REST_BYTES_MAX
             && self.open_start().is_some()
@@ -172,7 +176,7 @@ impl<'a> FileResponse<'a> {
     /// Returns whether the client resumes a download whose beginning may be wrong. That is an error without `If-Range`, because wget would
     /// keep its beginning even if it got the whole file.
     async fn must_restart(&self) -> Result<bool, ApiError> {
-        if !self.is_resumed() {
+        if self.is_layer || !self.is_resumed() {
             return Ok(false);
         }
         let sentence = "cannot resume the download: its beginning may be corrupt. Delete the partial file, and download it again";

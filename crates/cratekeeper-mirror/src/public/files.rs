@@ -9,6 +9,7 @@ mod layers;
 mod listing;
 mod metadata;
 mod plain;
+mod revalidation;
 mod stored;
 
 use std::borrow::Cow;
@@ -27,6 +28,7 @@ use fetching::FileRequest;
 use futures::future::BoxFuture;
 use listing::ProbedDate;
 pub use plain::FixedFile;
+use revalidation::Revalidations;
 use stored::CacheMiss;
 pub use stored::ReadFrom;
 use tokio::sync::Semaphore;
@@ -58,6 +60,7 @@ pub struct Files {
     /// By package and version.
     dates: SizedCache<(PublicId, String), (Edition, ProbedDate)>,
     uses: Uses,
+    revalidations: Revalidations,
     metadata: metadata::Records,
     running_metadata: SharedTasks<Checksum, Option<Result<Bytes, MirrorFailure>>>,
     /// Each upstream has its own, so that a stalled one delays no other.
@@ -85,6 +88,7 @@ impl Files {
             receiver: Receiver::new(name, cluster, disk, &prober.measures),
             dates: SizedCache::new(memory::FILE_DATES),
             running: SharedTasks::default(),
+            revalidations: Revalidations::default(),
             storing: StoreScheduler::default(),
             hashes: SizedCache::new(memory::FILE_HASHES),
             uses: Uses::new(cluster.clone(), Arc::clone(&stored)),

@@ -39,7 +39,7 @@ impl Dismissals {
     #[inline]
     pub fn covering(&self, finding: &Finding) -> Option<&RecordedDismissal> {
         self.0.iter().find(|it| {
-            (it.as_administrator || !finding.is_malware())
+            (it.as_administrator || !finding.is_attack())
                 && finding.advisory.ids().any(|id| id.eq_ignore_ascii_case(&it.dismissal.advisory))
         })
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use cratekeeper_api::AuditGap;
+use cratekeeper_domain::words::some_of;
 use cratekeeper_domain::{Distribution, Ecosystem, Format, ReleaseSboms, SbomOrigin};
 use cratekeeper_formats::krate::packaged_lock::{LOCK_BYTES_MAX, PackagedLock};
 use cratekeeper_formats::sbom::{Component, OperatingSystem, Sbom, UncheckedReason, open_guesses};
@@ -11,6 +12,7 @@ use cratekeeper_mirror::{Coverage, Osv};
 
 /// Maximum number of guesses that the list of a build can leave open, such as the JAR of the application itself.
 const OPEN_GUESSES_MAX: usize = 3;
+const PROGRAMS_NAMED_MAX: usize = 3;
 const JAVA_ARCHIVES: [&str; 8] = [".jar", ".war", ".ear", ".hpi", ".jpi", ".kar", ".nar", ".sar"];
 
 /// Something that was not checked. It displays as sentences, which name no package that could be hidden. The origin of a list is `None` for a file.
@@ -33,6 +35,8 @@ pub enum Gap {
     Dependencies,
     Empty(Option<SbomOrigin>),
     NothingComparable(Option<SbomOrigin>),
+    /// With some of their paths.
+    RustPrograms(String),
     /// Most entries of this type are unchecked.
     UncheckedKind(String),
     UncheckedFile(String),
@@ -89,7 +93,11 @@ impl Gap {
         unchecked: impl Iterator<Item = bool>,
     ) -> Vec<Gap> {
         let mut gaps = Vec::new();
-        if list.packages() == 0 {
+        // The worker's crates are those of other programs.
+        let is_explained = origin != Some(SbomOrigin::Worker) && list.has_crates();
+        if let Some(paths) = list.programs().filter(|it| !it.is_empty() && !is_explained) {
+            gaps.push(Gap::RustPrograms(some_of(paths, PROGRAMS_NAMED_MAX)));
+        } else if list.packages() == 0 {
             // A `Cargo.lock` with only the project shows that there are no dependencies.
             gaps.extend(list.local_crates().is_empty().then_some(Gap::Empty(origin)));
         } else if !list.has_comparable() {
@@ -114,7 +122,7 @@ impl Gap {
             marked(UncheckedReason::Unreadable).any(is_archive).then_some(Gap::UnreadableArchive),
         );
         // One such gap is enough, because the notes of an audit name all entries.
-        if gaps.is_empty() {
+        if gaps.iter().all(|it| matches!(it, Gap::RustPrograms(_))) {
             let kind = list.unchecked_kinds_with(unchecked).pop().map(str::to_owned);
             gaps.extend(
                 kind.map(Gap::UncheckedKind)
@@ -144,6 +152,11 @@ impl Gap {
         let coverage = osv.coverage(ecosystem, distribution, now_ms);
         let is_current = coverage == Coverage::Current;
         (!is_current).then_some(Gap::Advisories(ecosystem, distribution, coverage))
+    }
+
+    /// Returns whether the publisher's `Cargo.lock` closes the gap. A `FROM scratch` image has nothing else.
+    pub fn needs_only_crates(&self) -> bool {
+        matches!(self, Gap::RustPrograms(_) | Gap::Empty(Some(SbomOrigin::Worker)))
     }
 
     /// Returns whether the gap closes without anyone's help.
@@ -179,7 +192,8 @@ impl Gap {
             Gap::Unreadable(origin) => ("unreadable_list", format!("{} cannot be read from blob storage. The log of the node has the cause.", list(Some(*origin)))),
             Gap::Dependencies => ("unreadable_list", "The versions of direct dependencies cannot be read from blob storage. Ask again in a moment.".to_owned()),
             Gap::TooManyPackages => ("unreadable_list", "The SBOMs of all platforms together are too large. Audit this platform by its digest.".to_owned()),
-            Gap::Empty(Some(SbomOrigin::Worker)) => ("empty_list", "The worker's SBOM is empty. Keep the package database in the image, or build Rust programs with `cargo auditable`.".to_owned()),
+            Gap::Empty(Some(SbomOrigin::Worker)) => ("empty_list", "The worker's SBOM is empty. Keep the package database in the image. For a Rust program, upload its `Cargo.lock` with `cratekeeper sbom upload`.".to_owned()),
+            Gap::RustPrograms(paths) => ("unlisted_program", format!("No SBOM has the crates in {paths}. Upload the `Cargo.lock` with `cratekeeper sbom upload`, or build with `cargo auditable`. For a program that you did not build, dismiss `unchecked`.")),
             Gap::Empty(origin) => ("empty_list", format!("{} is empty.", list(*origin))),
             Gap::NothingComparable(origin) => ("empty_list", format!("{} has no package that can be compared with advisories.", list(*origin))),
             Gap::UncheckedKind(kind) if kind.is_empty() => ("unchecked_entries", "Most entries of an SBOM have no package URL, or come from no registry.".to_owned()),

@@ -24,6 +24,7 @@ use crate::app::App;
 use crate::audit::expected::ExpectedNames;
 use crate::audit::findings::{Finding, advisories_of};
 use crate::audit::gaps::Gap;
+use crate::audit::refusals::refusal_of;
 use crate::audit::verdict::{Concern, Dependencies, hash};
 use crate::releases::needs::needs_of;
 
@@ -140,14 +141,18 @@ impl<'a> Examiner<'a> {
             own.extend(self.choices(&StreamId::Crate(name))?.problem_in(&facts.version));
         }
         let itself = (Format::Crate, None, facts.name.to_string(), facts.version.to_string());
-        let mut concerns = Vec::from_iter(own.into_iter().map(|it| self.concern(&itself, it)));
+        let mut concerns =
+            Vec::from_iter(own.into_iter().map(|it| Arc::new(self.concern(&itself, it))));
 
         for dependency in needed {
             let (registry, name) = (dependency.registry.clone(), dependency.crate_name());
             let key = (Format::Crate, registry, name.to_owned(), dependency.req.clone());
             if !self.decided.contains_key(&key) {
-                let concern = self.problem_of(dependency)?.map(|it| self.concern(&key, it));
-                self.decided.insert(key.clone(), concern);
+                let mut concern = self.problem_of(dependency)?.map(|it| self.concern(&key, it));
+                if let Some(other) = concern.as_mut().filter(|it| !it.problem.is_malware()) {
+                    other.findings.extend(self.refusal_of_all(dependency)?.map(Arc::new));
+                }
+                self.decided.insert(key.clone(), concern.map(Arc::new));
             }
             // A crate can be needed for several targets.
             let is_new = |new: &Arc<_>| !concerns.iter().any(|it| Arc::ptr_eq(it, new));
@@ -170,7 +175,8 @@ impl<'a> Examiner<'a> {
             let key = (format, None, needed.name.clone(), needed.versions.clone());
             if !self.decided.contains_key(&key) {
                 let problem = self.public_problem(mirror, &id, needed).await?;
-                self.decided.insert(key.clone(), problem.map(|it| self.concern(&key, it)));
+                self.decided
+                    .insert(key.clone(), problem.map(|it| Arc::new(self.concern(&key, it))));
             }
             concerns.extend(self.decided[&key].clone());
             // An own package can take the name.
@@ -221,7 +227,7 @@ impl<'a> Examiner<'a> {
         self.gaps.entry(format).or_insert_with(read).clone()
     }
 
-    fn concern(&self, (format, _, name, version): &Requirement, problem: Problem) -> Arc<Concern> {
+    fn concern(&self, (format, _, name, version): &Requirement, problem: Problem) -> Concern {
         let component = Component {
             version: version.clone(),
             is_public: problem.dependency.as_ref().is_some_and(|it| it.registry.is_some()),
@@ -240,7 +246,22 @@ impl<'a> Examiner<'a> {
         }
         // Builds can avoid malware that is only in some of the versions.
         findings.retain(|finding| problem.is_malware() || !finding.is_malware());
-        Arc::new(Concern { problem, component, findings })
+        Concern { problem, component, findings }
+    }
+
+    /// Returns a finding if the mirror refuses all versions that match a dependency as attacks.
+    fn refusal_of_all(&self, dependency: &Dependency) -> Result<Option<Finding>, ReadError> {
+        let Some(source @ StreamId::Upstream(_)) = source_of(self.app, dependency) else {
+            return Ok(None);
+        };
+        let (choices, mut newest) = (self.choices(&source)?, None);
+        for version in choices.matching(dependency) {
+            let component =
+                Component::of(Format::Crate, dependency.crate_name(), &version.to_string());
+            let Some(refusal) = refusal_of(self.app, &component)? else { return Ok(None) };
+            newest.get_or_insert(refusal);
+        }
+        Ok(newest)
     }
 
     fn problem_of(&self, dependency: &Dependency) -> Result<Option<Problem>, ReadError> {

@@ -12,6 +12,7 @@ use super::dismissals::{Dismissals, dismissal_to_api};
 use super::findings::{Finding, advised_version, advisories_of, findings_among, findings_of};
 use super::gaps::{Gap, section_of};
 use super::own::{is_hidden, is_own};
+use super::refusals::refusal_of;
 use super::sentences::{self, Counts, FoldedCounts};
 use super::unchecked::{name_foreign_crates, name_local_crates, name_unchecked};
 use super::verdict::{Concern, Dependencies, verdict};
@@ -31,6 +32,8 @@ pub struct Contents {
     pub is_file: bool,
     /// True for a crate that is judged only by its requirements.
     pub is_library: bool,
+    /// True if indirect dependencies can be missing. That fails no gate, because a complete list can look the same.
+    pub is_partial: bool,
 }
 
 /// Sorts findings into a report.
@@ -102,11 +105,15 @@ pub fn audit(
     let accepted = dismissals.covering_gaps();
     report.gaps_dismissal = accepted.filter(|_| !report.gaps.is_empty()).map(dismissal_to_api);
 
-    report.verdict = verdict([], !report.gaps.is_empty(), dismissals);
+    report.verdict = verdict([], !report.gaps.is_empty() || contents.is_partial, dismissals);
     let mut rows = Rows { report: &mut report, dismissals, all, folded: FoldedCounts::default() };
     for ((package, ..), component) in &public {
         let advisories = advisories_of(osv, component);
-        rows.add(package, findings_among(&advisories, component), |remaining| {
+        let findings = findings_among(&advisories, component);
+        if !findings.iter().any(Finding::is_malware) {
+            rows.add(package, Vec::from_iter(refusal_of(app, component)?), |_| None);
+        }
+        rows.add(package, findings, |remaining| {
             advised_version(&advisories, component, |finding| {
                 dismissals.covering(finding).is_some()
                     || remaining.iter().any(|it| it.advisory.id == finding.advisory.id)
@@ -127,7 +134,8 @@ pub fn audit(
     report.folded_summary = sentences::folded(&report, &folded);
     report.summary = sentences::summary(&report, &counts);
     let texts = notes.into_iter().map(str::to_owned);
-    report.notes.extend(texts.chain(sentences::notes(&counts)));
+    let refusals = sentences::refusals(&report);
+    report.notes.extend(refusals.into_iter().chain(texts).chain(sentences::notes(&counts)));
     Ok(report)
 }
 
@@ -178,7 +186,7 @@ impl Rows<'_> {
                 (&it.package.kind, &it.package.name) == (&package.kind, &package.name)
             }));
         let mut new = Vec::from_iter(concern.findings.iter().map(|it| Finding::clone(it)));
-        new.retain(|finding| listed.iter().all(|it| it.url != finding.advisory.url()));
+        new.retain(|finding| listed.iter().all(|it| it.url != finding.url()));
 
         self.report.packages +=
             u64::from(!new.is_empty() && list.components().all(|it| it.name != package.name));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_api::{AuditReport, AuditedPackage, Upgrade};
+use cratekeeper_api::{self as api, AuditReport, AuditedPackage, Upgrade};
 use cratekeeper_domain::words::{counted, plural, some_of};
 
 use super::findings::{Finding, Fold};
@@ -24,6 +24,24 @@ pub(super) fn notes(counts: &Counts) -> impl Iterator<Item = String> {
     let own = plural(counts.own, "package is", "packages are")
         + " from this registry, so advisories about public packages do not apply.";
     (counts.own > 0).then_some(own).into_iter().chain(about_namesakes(&counts.namesakes))
+}
+
+/// Returns why the mirror refuses packages. Their IDs lead to no report.
+pub(super) fn refusals(report: &AuditReport) -> Vec<String> {
+    let refused = report.upgrades.iter().filter(is_refused).flat_map(|it| &it.findings);
+    let sentence = |it: &api::Finding| {
+        format!(
+            "The mirror refuses {} {}, because {}.",
+            it.package.label(),
+            it.package.version,
+            it.summary.trim_end_matches('.')
+        )
+    };
+    refused.take(NAMED_MAX).map(sentence).collect()
+}
+
+fn is_refused(upgrade: &&Upgrade) -> bool {
+    upgrade.findings.iter().any(|it| it.url.is_empty())
 }
 
 /// `hint` says where to find the names that do not fit.
@@ -51,10 +69,14 @@ pub(super) fn summary(report: &AuditReport, counts: &Counts) -> String {
 
     let is_malware = |upgrade: &&Upgrade| upgrade.findings.iter().any(|it| it.malware);
     let (malware, others): (Vec<_>, Vec<_>) = report.upgrades.iter().partition(is_malware);
+    let (refused, others): (Vec<_>, Vec<_>) = others.into_iter().partition(is_refused);
     let (upgrades, unfixed): (Vec<_>, Vec<_>) =
         others.into_iter().partition(|it| it.fixed_in.is_some());
     if !malware.is_empty() {
         parts.push(plural(malware.len(), "is malware", "are malware"));
+    }
+    if !refused.is_empty() {
+        parts.push(plural(refused.len(), "is", "are") + " refused by the mirror");
     }
     if !upgrades.is_empty() {
         let findings = upgrades.iter().flat_map(|upgrade| &upgrade.findings);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
-    Event, Format, ImageEvent, ImageName, PublicId, StreamId, Tag, names_version,
+    Event, Format, ImageEvent, ImageName, PackagePart, PublicId, StreamId, Tag, names_version,
 };
 use cratekeeper_formats::public::PublicDocument;
 use cratekeeper_mirror::public::documents::Reload;
@@ -17,6 +17,7 @@ use super::question::{Package, Question, VersionFilter};
 use super::sentences::Warning;
 use super::targets::public::{DOCUMENT_TIMEOUT, IMAGES_MAX};
 use crate::app::App;
+use crate::releases::nested::{is_numbered, packages_below};
 
 /// Maximum number of events of an image that are searched for earlier content of its tags.
 const EVENTS_MAX: usize = 5_000;
@@ -46,6 +47,34 @@ pub(super) fn add_go_spellings(
             let versions = question.packages.entry(package).or_default();
             versions.extend(asked.iter().cloned());
         }
+    }
+    Ok(())
+}
+
+/// Adds the packages of plain files that lie in a version of the question.
+pub(super) fn add_folders(
+    cluster: &Cluster,
+    asker: &RecallScope,
+    question: &mut Question,
+) -> Result<(), ReadError> {
+    let mut found = Vec::new();
+    for (package, asked) in &question.packages {
+        let Package::Own(id) = package else { continue };
+        for (folder, inner) in packages_below(cluster, id)? {
+            let outer = cluster.package_parts(id, &[PackagePart::Mark(&folder)])?;
+            let is_version = outer.is_some_and(|it| it.versions.contains_key(&folder))
+                && asker.sees(cluster, id)?;
+            let is_meant = |version: &VersionFilter| match version {
+                Some(typed) => names_version(Format::File, typed, &folder),
+                None => is_version || is_numbered(&folder),
+            };
+            if asked.iter().any(is_meant) && asker.sees(cluster, &inner)? {
+                found.push(Package::Own(inner));
+            }
+        }
+    }
+    for inner in found.into_iter().filter(|it| asker.may_ask_about(it)) {
+        question.packages.insert(inner, BTreeSet::from([None]));
     }
     Ok(())
 }

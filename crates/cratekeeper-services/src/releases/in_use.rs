@@ -1,11 +1,12 @@
-//! Which releases of a package are in use: the newest one, and those that were downloaded lately. Nothing here hides packages: callers do that.
+//! Which releases of a package are in use: the newest one, `latest`, and those that are kept or were downloaded lately. Nothing here hides packages: callers do that.
 
 use std::cmp::Reverse;
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::format::ranges::Choices;
 use cratekeeper_domain::{
-    ArtifactKind, Checksum, Format, ImageManifest, ImageName, Mark, PackageId, TaggedManifest,
+    ArtifactKind, Checksum, Format, ImageInventory, ImageManifest, ImageName, Mark, PackageId,
+    TaggedManifest,
 };
 use cratekeeper_downloads::LastUses;
 use cratekeeper_formats::image::attached::subject_of;
@@ -51,7 +52,8 @@ struct Candidate {
     order: (u64, u64),
     /// False if no client would choose it as the newest, because it is yanked or has no tag.
     is_offered: bool,
-    is_downloaded: bool,
+    /// It is kept, or was downloaded lately.
+    is_needed: bool,
 }
 
 /// Reads the entire package, so it blocks for a while. `uses` comes from `Downloads::last_uses`.
@@ -73,7 +75,7 @@ pub fn releases_in_use(
     let newest = all.iter().position(|it| it.is_offered).unwrap_or_default();
     let mut found = PackageUse::default();
     for (position, candidate) in all.into_iter().enumerate() {
-        if position == newest || candidate.is_downloaded || candidate.release.is_default {
+        if position == newest || candidate.is_needed || candidate.release.is_default {
             found.in_use.push(candidate.release);
         } else {
             found.not_in_use += 1;
@@ -110,7 +112,7 @@ fn versions(
         },
         order: version.order(),
         is_offered: version.mark == Mark::Usable,
-        is_downloaded: is_downloaded(name),
+        is_needed: is_downloaded(name) || package.keeps.contains_key(name),
     });
     Ok(candidates.collect())
 }
@@ -121,9 +123,12 @@ fn manifests(
     image: &ImageName,
     is_downloaded: impl Fn(&str) -> bool,
 ) -> Result<Vec<Candidate>, ReadError> {
+    let ImageInventory { manifests, keeps, .. } = cluster.image_inventory(image)?;
+    let is_needed = |digest: &str| is_downloaded(digest) || keeps.contains_key(digest);
     let mut candidates = Vec::new();
-    for TaggedManifest { stored, tags } in cluster.image_inventory(image)?.manifests.into_values() {
+    for TaggedManifest { stored, tags } in manifests.into_values() {
         let (manifest, has_tags) = (stored.manifest, !tags.is_empty());
+        let is_default = tags.iter().any(|(tag, _)| tag.as_str() == "latest");
         let own_tags = tags.into_iter().filter(|(tag, _)| subject_of(tag.as_str()).is_none());
         let last_tag = own_tags.max_by_key(|(_, known)| known.set_at_ms);
         let belongs = has_tags || stored.indexes > 0 || manifest.subject.is_some();
@@ -135,17 +140,16 @@ fn manifests(
             continue;
         }
 
-        let is_part_downloaded =
-            manifest.manifests().iter().any(|part| is_downloaded(&part.to_string()));
+        let is_part_needed = manifest.manifests().iter().any(|part| is_needed(&part.to_string()));
         let tagged_at_ms = last_tag.as_ref().map(|(_, known)| known.set_at_ms);
         candidates.push(Candidate {
             order: (tagged_at_ms.unwrap_or(stored.pushed_at_ms), stored.pushed_at_ms),
             is_offered: is_container && last_tag.is_some(),
-            is_downloaded: is_part_downloaded || is_downloaded(&name),
+            is_needed: is_part_needed || is_needed(&name),
             release: UsedRelease {
                 name,
                 is_container,
-                is_default: false,
+                is_default,
                 tarball: None,
                 tag: last_tag.map(|(tag, _)| tag.to_string()),
                 index: manifest.media_type.is_index().then(|| Box::new(manifest)),

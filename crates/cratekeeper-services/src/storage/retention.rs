@@ -8,10 +8,12 @@ mod batches;
 mod build_times;
 mod daily_run;
 mod dependencies;
+mod folders;
 mod forecasts;
 mod inventory;
 mod obstacles;
 mod package_plan;
+mod prune;
 mod restore;
 mod survey;
 
@@ -29,6 +31,7 @@ use forecasts::DryRun;
 pub use forecasts::{dry_run, forecast};
 pub use obstacles::{Obstacle, obstacles};
 pub use package_plan::{PlannedOutcome, PlannedRelease, plan, scheduled_deletions};
+pub use prune::{PruneRequest, prune_plan};
 pub use restore::{RestorePlan, find_release};
 pub use survey::{Forecast, PackageForecast, UNUSED_DAYS};
 

@@ -37,6 +37,25 @@ impl Store {
         Box::pin(self.read_for_client(file, range, Presence::Required))
     }
 
+    /// Like [`Store::read_cached`], but does not verify the rest of a layer without a copy. containerd requests each chunk as such a rest,
+    /// and image clients verify digests.
+    pub async fn read_layer(
+        &self,
+        file: StoredFile,
+        range: Option<Range<u64>>,
+    ) -> Result<ChunkStream, StoreError> {
+        match (range, file.object()) {
+            (Some(rest), Some(object))
+                if rest.start > 0
+                    && Some(rest.end) == file.bytes()
+                    && self.cached_bytes(file).is_none() =>
+            {
+                self.read_object(&object, rest, None).await
+            }
+            (range, _) => Ok(self.read_cached(file, range).await?.1),
+        }
+    }
+
     /// Returns the size of the file if the cache has a complete copy. Accesses neither the disk nor the bucket.
     pub fn cached_bytes(&self, file: StoredFile) -> Option<u64> {
         let entry = *self.cache()?.0.state.lock().index.peek(&file.checksum)?;

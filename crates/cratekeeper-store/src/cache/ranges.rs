@@ -12,7 +12,7 @@ use futures::future::{BoxFuture, Shared};
 use futures::stream::{iter, try_unfold};
 use futures::{FutureExt, StreamExt, TryFutureExt, TryStreamExt};
 use tokio::sync::Semaphore;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::blocks::BLOCK_BYTES;
 use super::fill::BLOCK_WITHIN;
@@ -22,11 +22,14 @@ use crate::{ChunkStream, FileKey, Fingerprint, Store, StoredFile};
 
 /// During a scan, the client gets one byte in each interval, so that no load balancer gives up.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(3);
+/// A scan stays valid for this long, so that a client can download a file in chunks.
+const TRUSTED_FOR: Duration = Duration::from_secs(5 * 60);
 
 /// Scans outlive their clients, so they need their own limit.
 static SCAN_TURNS: Semaphore = Semaphore::const_new(64);
 
-type Scan = Shared<BoxFuture<'static, Result<Arc<[Fingerprint]>, Arc<StoreError>>>>;
+/// Returns the fingerprints, and when it has ended.
+type Scan = Shared<BoxFuture<'static, Result<(Arc<[Fingerprint]>, Instant), Arc<StoreError>>>>;
 
 /// Running and finished scans.
 #[derive(Debug, Clone)]
@@ -58,19 +61,21 @@ impl Scans {
 }
 
 impl Store {
-    /// Makes the next range without a copy verify the whole file again.
+    /// Makes the next range without a copy verify the whole file again, unless that has just happened.
     pub fn forget_scan(&self, checksum: &Checksum) {
         let mut scans = self.proven().scans.0.lock();
-        if scans.get(checksum).is_some_and(|(_, scan)| scan.peek().is_some()) {
+        let is_old = |scan: Scan| matches!(scan.peek(), Some(Ok((_, ended))) if ended.elapsed() > TRUSTED_FOR);
+        if scans.get(checksum).is_some_and(|(_, scan)| is_old(scan)) {
             scans.remove(checksum);
         }
     }
 }
 
-async fn scan(origin: Origin) -> StoreResult<Arc<[Fingerprint]>> {
+async fn scan(origin: Origin) -> StoreResult<(Arc<[Fingerprint]>, Instant)> {
     let _turn = SCAN_TURNS.acquire().await;
     let blocks = in_blocks(origin.read_whole().await?.1);
-    Ok(blocks.map_ok(|block| Fingerprint::of(&block)).try_collect::<Vec<_>>().await?.into())
+    let fingerprints: Vec<_> = blocks.map_ok(|block| Fingerprint::of(&block)).try_collect().await?;
+    Ok((fingerprints.into(), Instant::now()))
 }
 
 fn in_blocks(chunks: ChunkStream) -> ChunkStream {
@@ -123,7 +128,7 @@ impl RangeReader {
         }
 
         let chunk = match timeout(KEEP_ALIVE_INTERVAL, self.scan.clone()).await {
-            Ok(Ok(fingerprints)) => self.next_verified(&fingerprints).await?,
+            Ok(Ok((fingerprints, _))) => self.next_verified(&fingerprints).await?,
             Ok(Err(error)) => match *error {
                 StoreError::Absent(item) => return Err(StoreError::Absent(item)),
                 StoreError::Corrupt(item) => return Err(StoreError::Corrupt(item)),

@@ -234,6 +234,7 @@ async fn all_ranges_of_a_file_share_one_scan() {
     assert_eq!(tested.requests(), 1 + 3);
 
     tested.overwrite(file, &[b"wrong", &content[5..]].concat());
+    tested.store.forget_scan(&file.checksum);
     assert!(tested.read_range(file, LARGE - 100..LARGE).await == content[LARGE - 100..]);
     assert_eq!(tested.requests(), 1 + 4);
 }
@@ -245,6 +246,7 @@ async fn a_range_fails_if_it_has_or_completes_corrupt_bytes() {
         for file in [tested.object(&content), tested.krate(&content)] {
             tested.read_range(file, 0..1).await;
             if !is_scanned {
+                tokio::time::advance(std::time::Duration::from_secs(301)).await;
                 tested.store.forget_scan(&file.checksum);
             }
             tested.overwrite(file, &[b"wrong", &content[5..]].concat());

@@ -4,19 +4,16 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::ensure;
-use cratekeeper_api::{ClusterStatus, LastDownloads, MissingNode};
-use cratekeeper_domain::{PackageId, Timestamp};
-use reqwest::StatusCode;
+use cratekeeper_api::{LastDownloads, MissingNode};
+use cratekeeper_domain::Timestamp;
 use tokio::time::{Instant, sleep};
 
-use crate::client::{Api, TryAgain, status};
+use crate::client::{Api, TryAgain};
 use crate::print::note;
 
 /// Removals from the same package share an answer for this long.
 const ANSWER_VALID_FOR: Duration = Duration::from_secs(1);
 const ASK_INTERVAL: Duration = Duration::from_secs(1);
-/// A node of release 0.3.0 shares its pulls within a minute, and the others read them within another one.
-const SHARED_WITHIN: Duration = Duration::from_secs(130);
 
 pub(super) struct LastUses<'a> {
     api: &'a Api,
@@ -24,8 +21,6 @@ pub(super) struct LastUses<'a> {
     /// When the registry was first asked, by its clock. The plan is older.
     planned_at: Option<Timestamp>,
     answer: Option<Answer>,
-    /// True after the wait for a registry that cannot ask its nodes.
-    has_waited: bool,
 }
 
 struct Answer {
@@ -36,7 +31,7 @@ struct Answer {
 
 impl<'a> LastUses<'a> {
     pub(super) fn new(api: &'a Api, wait: Duration) -> LastUses<'a> {
-        LastUses { api, wait, planned_at: None, answer: None, has_waited: false }
+        LastUses { api, wait, planned_at: None, answer: None }
     }
 
     /// Returns whether one of these versions or digests was used today or yesterday, which every `--unpulled` includes. Fails if the downloads of a node up to
@@ -64,10 +59,6 @@ impl<'a> LastUses<'a> {
             let awaited = match asking.json().await {
                 Ok(answer) => self.read(answer, &mut used),
                 Err(error) if error.is::<TryAgain>() => vec![format!("the registry ({error})")],
-                Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => {
-                    self.wait_for_older_registry(package).await?;
-                    Vec::new()
-                }
                 Err(error) => return Err(error),
             };
             if awaited.is_empty() {
@@ -91,35 +82,6 @@ impl<'a> LastUses<'a> {
         let planned_at = *self.planned_at.get_or_insert(answer.asked_at);
         used.extend(answer.versions.into_keys());
         awaited(&answer.missing_nodes, planned_at)
-    }
-
-    /// Waits until the nodes have shared their pulls on their own. The check of each manifest then finds them.
-    async fn wait_for_older_registry(&mut self, package: &str) -> anyhow::Result<()> {
-        ensure!(
-            PackageId::parse(package)?.image().is_some(),
-            "a node of the registry is older than 0.4.0, so everything else stays. Run this again after its upgrade"
-        );
-        if self.has_waited || self.is_one_node().await {
-            self.has_waited = true;
-            return Ok(());
-        }
-        let seconds = SHARED_WITHIN.as_secs();
-        ensure!(
-            SHARED_WITHIN <= self.wait,
-            "the registry is older than 0.4.0, and its nodes need {seconds} s to share their last pulls, so everything else stays. Raise --wait"
-        );
-        note(format!(
-            "waiting {seconds} s until all nodes have shared their last pulls, because the registry is older than 0.4.0"
-        ));
-        sleep(SHARED_WITHIN).await;
-        self.has_waited = true;
-        Ok(())
-    }
-
-    /// Only administrators can find that out.
-    async fn is_one_node(&self) -> bool {
-        let cluster = self.api.get(&["cluster"]).json::<ClusterStatus>().await;
-        cluster.is_ok_and(|cluster| cluster.members.len() == 1)
     }
 }
 

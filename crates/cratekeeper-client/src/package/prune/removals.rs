@@ -1,11 +1,11 @@
 //! Removes what the plans have shown, unless it was used or changed since.
 
+use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use cratekeeper_api::{ClusterStatus, Package, Removal};
-use cratekeeper_domain::{Day, Feature, Format, Mark, Timestamp};
-use cratekeeper_formats::retention::prune::PruneDecision;
+use cratekeeper_api::{ClusterStatus, Keep, Manifest, Package, PrunedRelease, Removal};
+use cratekeeper_domain::{Feature, Format, Mark};
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -42,52 +42,63 @@ pub(super) struct Removals<'a> {
 }
 
 impl Removals<'_> {
+    /// Dependents go first, so that one which stays after all still has what it needs.
     pub(super) async fn carry_out(&mut self, plans: &[Plan]) -> anyhow::Result<()> {
-        for plan in plans {
-            match plan.id.format() {
-                Format::Image => self.remove_manifests(plan).await?,
-                _ => self.remove_versions(plan).await?,
+        let mut current = plans.to_vec();
+        let orders = BTreeSet::from_iter(plans.iter().flat_map(Plan::going).map(|it| it.order));
+        for order in &orders {
+            let mut is_complete = true;
+            for (plan, current) in plans.iter().zip(&mut current) {
+                match plan.id.format() {
+                    Format::Image => self.remove_manifests(plan).await?,
+                    _ => is_complete &= self.remove_versions(plan, *order, current).await?,
+                }
+            }
+            if !is_complete && orders.last() != Some(order) {
+                note("The other versions stay, because those above may need them. Run this again");
+                break;
             }
         }
         Ok(())
     }
 
-    async fn is_used(&mut self, plan: &Plan, verdict: &PruneDecision) -> anyhow::Result<bool> {
-        let names =
-            Vec::from_iter(verdict.together.iter().map(|at| plan.releases[*at].name.clone()));
-        Ok(self.rule.unpulled.is_some() && self.last_uses.include(plan.id.as_str(), &names).await?)
+    async fn is_used(&mut self, plan: &Plan, planned: &PrunedRelease) -> anyhow::Result<bool> {
+        Ok(self.rule.unpulled.is_some()
+            && self.last_uses.include(plan.id.as_str(), &planned.together).await?)
     }
 
     async fn remove_manifests(&mut self, plan: &Plan) -> anyhow::Result<()> {
-        let mut image = Image::new(&plan.id, &plan.releases, self.api);
-        let graph = ManifestGraph::new(&plan.releases);
-        for verdict in plan.going() {
-            let digest = &plan.releases[verdict.release].name;
+        let mut image = Image::new(&plan.id, &plan.manifests, self.api);
+        let graph = ManifestGraph::new(&plan.manifests);
+        let positions: HashMap<_, _> = plan.manifests.iter().map(|it| &it.name).zip(0..).collect();
+        for planned in plan.going() {
+            let (digest, planned_on) = (&planned.release, planned.downloaded_on);
+            let Some(&at) = positions.get(digest) else { continue };
             let name = format!("{} {digest}", plan.id);
-            let mut is_used = self.is_used(plan, verdict).await?;
-            let attached = image.attached_by_tag(verdict.release).await?;
+            let mut is_used = self.is_used(plan, planned).await?;
+            let attached = image.attached_by_tag(at).await?;
             let reading = read(plan.id.as_str(), Some(("reference", digest.clone())), self.api);
             let Some(answer) = if_found(reading.await)? else { continue };
             let mut now: Package = parse(&answer)?;
             let known = now.manifests.first_mut().context("the registry returned no manifest")?;
             known.referrers.extend(attached);
-            if plan.is_overruled(verdict, &graph, known, &now.kept) {
+            if is_overruled(&plan.manifests[at], &graph.with_belongings(at), known, &now.kept) {
                 note(format!("{name} stays, because it was just kept, restored or signed"));
                 continue;
             }
 
             // The node that answers can know a pull since the plan, also without `--unpulled`.
-            let planned_on = plan.downloaded_on(verdict);
-            is_used |= image.is_needed(verdict.release, known) || known.downloaded_on > planned_on;
-            for at in verdict.together.iter().filter(|at| **at != verdict.release) {
-                is_used |= image.manifest(*at).await?.and_then(|it| it.downloaded_on) > planned_on;
+            is_used |= image.is_needed(at, known) || known.downloaded_on > planned_on;
+            for part in planned.together.iter().skip(1).filter_map(|it| positions.get(it)) {
+                is_used |=
+                    image.manifest(*part).await?.and_then(|it| it.downloaded_on) > planned_on;
             }
             if is_used {
                 note(format!("{name} stays, because it was just used"));
                 continue;
             }
 
-            match image.remove(verdict.release).await {
+            match image.remove(at).await {
                 Ok(digests) => self.removed.extend(digests.into_iter().map(Value::from)),
                 // The caller may own only some of the images.
                 Err(error) if error.is::<ApiRejection>() => {
@@ -100,57 +111,62 @@ impl Removals<'_> {
         Ok(())
     }
 
-    async fn remove_versions(&mut self, plan: &Plan) -> anyhow::Result<()> {
-        let mut current = plan.clone();
-        for verdict in plan.going() {
-            let version = &plan.releases[verdict.release];
-            let name = format!("{} {}", plan.id, version.name);
-            let is_used = self.is_used(plan, verdict).await?;
+    /// Removes the versions with this order. Returns whether all of them are gone.
+    async fn remove_versions(
+        &mut self,
+        plan: &Plan,
+        order: u32,
+        current: &mut Plan,
+    ) -> anyhow::Result<bool> {
+        let mut is_complete = true;
+        for planned in plan.going().filter(|it| it.order == order) {
+            let name = format!("{} {}", plan.id, planned.release);
+            let is_used = self.is_used(plan, planned).await?;
 
-            let attempt = async || self.remove_version(version, &mut current).await;
+            let attempt = async || self.remove_version(planned, current).await;
             let is_removed = !is_used
                 && RETRY.run(attempt).await.with_context(|| format!("cannot remove {name}"))?;
             if is_removed {
-                self.removed.push(json!({ "package": plan.id.as_str(), "version": version.name }));
+                self.removed
+                    .push(json!({ "package": plan.id.as_str(), "version": planned.release }));
             } else {
                 note(format!("{name} stays, because it was just used, or its package has changed"));
+                is_complete = false;
             }
         }
-        Ok(())
+        Ok(is_complete)
     }
 
     /// Removes a version unless it was used since it was planned, or a change of its package lets it stay. Returns whether it is removed.
     async fn remove_version(
         &self,
-        planned: &ReleaseFacts,
+        planned: &PrunedRelease,
         plan: &mut Plan,
     ) -> anyhow::Result<bool> {
-        let reference = Some(("reference", planned.name.clone()));
+        let reference = Some(("reference", planned.release.clone()));
         let package: Package = parse(&read(plan.id.as_str(), reference, self.api).await?)?;
         // Any change can matter, such as a tag, a new platform of a gem, or a yank of the version that was to stay.
-        if package.position != plan.position {
+        if package.position != Some(plan.position) {
             *plan = Plan::read(&plan.id, self.rule, self.api).await?;
         }
-        let (Some(known), Some(position)) = (package.versions.first(), plan.position) else {
-            bail!("a node of the registry is older than 0.4.0. Run this again after its upgrade");
-        };
+        let known = package.versions.first().context("the registry returned no version")?;
 
         // The answer to an earlier attempt may be lost.
         if known.state == Mark::Removed.as_str() {
             return Ok(true);
         }
-        if !plan.going().any(|it| plan.releases[it.release].name == planned.name)
-            || known.updated_at != Some(Timestamp(planned.published_at_ms))
-            || known.downloaded_on > planned.downloaded_on.map(Day)
+        if !plan.going().any(|it| it.release == planned.release)
+            || known.updated_at != Some(planned.published_at)
+            || known.downloaded_on > planned.downloaded_on
         {
             return Ok(false);
         }
 
         let query = [
             ("id", plan.id.to_string()),
-            ("version", planned.name.clone()),
+            ("version", planned.release.clone()),
             // The leader refuses if the package has changed since.
-            ("position", position.to_string()),
+            ("position", plan.position.to_string()),
         ];
         self.api
             .delete(&["package", "version"])
@@ -158,9 +174,22 @@ impl Removals<'_> {
             .body(&Removal { reason: REASON.to_owned() })
             .await?;
         // The plan still holds if this removal is the only change.
-        plan.position = Some(position + 1);
+        plan.position += 1;
         Ok(true)
     }
+}
+
+/// Returns whether someone has kept, restored or signed an image since it was `listed`. The registry would still remove it.
+fn is_overruled(
+    listed: &ReleaseFacts,
+    whole: &[&ReleaseFacts],
+    now: &Manifest,
+    kept: &[Keep],
+) -> bool {
+    let is_planned = |digest: &String| whole.iter().any(|it| it.name == *digest);
+    kept.iter().any(|keep| is_planned(&keep.release))
+        || now.restored_at.map(|time| time.day().0) > listed.restored_on
+        || !now.referrers.iter().all(is_planned)
 }
 
 /// Fails unless versions can be removed safely. A dry run needs neither the right nor the feature level.
@@ -190,5 +219,54 @@ async fn is_administrator(api: &Api) -> anyhow::Result<bool> {
         Ok(_) => Ok(true),
         Err(error) if is_rejected(&error, &refusals) => Ok(false),
         Err(error) => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cratekeeper_domain::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn a_later_keep_restore_or_signature_overrules_the_plan() {
+        let [old, signature] = ["old", "signature"]
+            .map(|name| ReleaseFacts { name: name.to_owned(), ..ReleaseFacts::default() });
+        for (kept, referrer, restored_at, stays) in [
+            ("other", "signature", None, false),
+            ("old", "signature", None, true),
+            ("signature", "signature", None, true),
+            ("other", "new", None, true),
+            ("other", "signature", Some(Timestamp(1)), true),
+        ] {
+            let now = Manifest {
+                digest: old.name.clone(),
+                media_type: String::new(),
+                artifact_type: None,
+                tags: Vec::new(),
+                total_bytes: None,
+                platforms: Vec::new(),
+                indexes: 0,
+                subject: None,
+                referrers: vec![referrer.to_owned()],
+                pushed_by: None,
+                pushed_at: Timestamp(0),
+                restored_at,
+                downloads: 0,
+                pipeline_downloads: 0,
+                downloaded_on: None,
+            };
+            let keep = Keep {
+                release: kept.to_owned(),
+                reason: String::new(),
+                kept_by: None,
+                kept_at: Timestamp(1),
+            };
+            assert_eq!(
+                is_overruled(&old, &[&old, &signature], &now, &[keep]),
+                stays,
+                "{kept} {referrer}"
+            );
+        }
     }
 }

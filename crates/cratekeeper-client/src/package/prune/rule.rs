@@ -1,10 +1,9 @@
 //! The options that say what stays.
 
 use clap::{ArgGroup, Args};
-use cratekeeper_api::Downloads;
-use cratekeeper_formats::retention::prune::PruneRule;
 use time::Duration;
 
+use crate::client::Call;
 use crate::expiry::duration;
 
 /// The registry keeps records of 90 days. The first one may begin in the middle of a day, and the last one is not over.
@@ -16,7 +15,7 @@ pub(super) struct Rule {
     /// Of images, remove only these tags, such as `git-*`; may be repeated. Default: all tags.
     #[arg(long, value_name = "TAG", value_delimiter = ',')]
     pub(super) tags: Vec<String>,
-    /// Keep this many tags of each image, or prereleases of each package: those that were set or published last.
+    /// Keep this many images or prereleases of each package: those that were tagged or published last, and the images that were pulled last.
     #[arg(long, value_name = "NUMBER")]
     pub(super) keep: Option<usize>,
     /// Keep what was published or downloaded within this time, such as `30d`. At most 88 days, because downloads are recorded for 90 days.
@@ -25,21 +24,19 @@ pub(super) struct Rule {
     /// Of images, also remove manifests without a tag, such as earlier versions of `latest`, and what an interrupted run has left.
     #[arg(long, requires = "unpulled")]
     pub(super) untagged: bool,
+    /// Also remove what retention rules spare: the highest version, `latest`, dependencies, images that were pulled last, and what has just lost a tag.
+    #[arg(long)]
+    force: bool,
 }
 
 impl Rule {
-    /// Adds the registry's date, and what it knows about downloads.
-    pub(super) fn with(&self, downloads: &Downloads) -> PruneRule<'_> {
-        let today = downloads.today.0;
-        let days_ago = |days| today.saturating_sub(u32::try_from(days).unwrap_or(u32::MAX));
-        PruneRule {
-            tags: &self.tags,
-            untagged: self.untagged,
-            keep: self.keep,
-            used_since: self.unpulled.map(days_ago),
-            today,
-            known_since: downloads.complete_since.map(|day| day.0),
-        }
+    pub(super) fn add_to<'a>(&self, call: Call<'a>) -> Call<'a> {
+        let with_tags = self.tags.iter().fold(call, |call, tag| call.query("tag", tag));
+        with_tags
+            .query("untagged", self.untagged)
+            .query("force", self.force)
+            .query_if_some("keep", self.keep)
+            .query_if_some("unused_days", self.unpulled)
     }
 }
 

@@ -8,7 +8,8 @@ use std::path::PathBuf;
 use anyhow::{Context, ensure};
 use flate2::bufread::MultiGzDecoder;
 
-use super::hard_links::HardLinks;
+use super::missed_files::MissedFiles;
+use super::programs::is_rust_program;
 
 /// Maximum size of all layers, both packed and unpacked.
 pub(super) const GIB_MAX: u64 = 16;
@@ -24,7 +25,7 @@ struct Count {
     bytes: Cell<u64>,
     /// Reading fails when `bytes` exceeds this.
     allowed_bytes: Cell<u64>,
-    links: RefCell<HardLinks>,
+    missed: RefCell<MissedFiles>,
 }
 
 struct CountingReader<'a> {
@@ -32,15 +33,17 @@ struct CountingReader<'a> {
     count: &'a Count,
 }
 
-/// Fails if the layers exceed a limit, if one is not an archive, or if syft would miss packages.
-pub(super) fn check(layers: &[PathBuf]) -> anyhow::Result<()> {
+/// Fails if the layers exceed a limit, if one is not an archive, or if syft would miss packages. Returns the paths of the Rust programs.
+pub(super) fn check(layers: &[PathBuf]) -> anyhow::Result<Vec<String>> {
     let count = Count::default();
     for (number, layer) in (1..).zip(layers) {
         let packed = BufReader::new(File::open(layer)?);
         let counted = count.add(packed);
         counted.with_context(|| format!("cannot read layer {number}"))?;
     }
-    count.links.into_inner().check()
+    let missed = count.missed.into_inner();
+    missed.check()?;
+    Ok(missed.programs())
 }
 
 impl Count {
@@ -54,8 +57,8 @@ impl Count {
         };
         let mut archive = tar::Archive::new(CountingReader { unpacked, count: self });
 
-        let mut links = self.links.borrow_mut();
-        links.start_layer();
+        let mut missed = self.missed.borrow_mut();
+        missed.start_layer();
         self.allow(0)?;
         for entry in archive.entries()? {
             self.files.set(self.files.get() + 1);
@@ -64,9 +67,13 @@ impl Count {
             let mut file = entry?;
             let is_hard_link = file.header().entry_type().is_hard_link();
             let target = file.link_name()?.filter(|_| is_hard_link).map(PathBuf::from);
-            links.add(&file.path()?, target.as_deref());
+            let path = file.path()?.into_owned();
+            missed.add(&path, target.as_deref());
             if file.size() > 0 {
                 self.allow(file.size())?;
+                if is_rust_program(&path, &mut file)? {
+                    missed.add_program(&path);
+                }
                 io::copy(&mut file, &mut io::sink())?;
             }
             self.allow(0)?;

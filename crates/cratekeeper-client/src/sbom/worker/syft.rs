@@ -1,14 +1,17 @@
 //! Runs syft on a downloaded image. It gets no token and no network, and its time, memory and disk space have limits.
 
+use std::collections::HashSet;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use cratekeeper_formats::sbom::{self, Component, SBOM_BYTES_MAX, Sbom, UncheckedReason};
+use serde_json::Value;
 use tokio::process::Command;
 
 use super::layers::GIB_MAX;
+use super::programs::usual_path;
 use crate::Global;
 use crate::worker::confinement::Confinement;
 use crate::worker::must_have_free_space;
@@ -37,12 +40,15 @@ const VARIABLES: [(&str, &str); 7] = [
     ("GOTRACEBACK", "none"),
 ];
 /// A template for what syft's SPDX lacks. The first line is the distribution as CycloneDX. The second one has the maintainers of its packages,
-/// and the JARs whose group is not a guess. Each other line is a file with an error.
+/// and the JARs whose group is not a guess. The third one has the files in `$names` that a package explains. Each other line is a file with an error.
 const DETAILS: &str = r#"{"bomFormat": "CycloneDX", "components": [{{with .distro.id -}}
 {"type": "operating-system", "name": {{toJson .}}, "version": {{toJson (default "" $.distro.versionID)}}}
 {{- end}}]}
 { {{- range .artifacts}}{{$url := .purl}}{{with .metadata}}{{if or .maintainer .pomProperties .pomProject -}}
 {{toJson $url}}: {{toJson (toString .maintainer)}}, {{end}}{{end}}{{end}}"-": ""}
+[ {{- range .artifacts}}{{range .locations}}{{if hasKey $names (base .path)}}{{toJson (list "" .path)}}, {{end}}{{end -}}
+{{with .metadata}}{{$root := default "" .sitePackagesRootPath}}{{range .files}}{{if kindIs "map" .}}{{if hasKey $names (base (toString .path)) -}}
+{{toJson (list $root .path)}}, {{end}}{{end}}{{end}}{{end}}{{end}}["", ""]]
 {{range .files}}{{$path := .location.path}}{{range .unknowns}}{{toJson (list $path .)}}
 {{end}}{{end}}"#;
 /// How errors begin that mean a package of which syft knows nothing. A file such as `._app.jar` is only metadata from macOS.
@@ -97,9 +103,10 @@ impl Syft {
         fs::remove_dir_all(folder).with_context(|| format!("cannot delete {}", folder.display()))
     }
 
-    pub(super) async fn run(&self) -> anyhow::Result<Sbom> {
+    /// `programs` are the paths of the Rust programs in the image.
+    pub(super) async fn run(&self, programs: Vec<String>) -> anyhow::Result<Sbom> {
         let folder = &self.place.folder;
-        fs::write(folder.join("template"), DETAILS)?;
+        fs::write(folder.join("template"), template(&programs))?;
         // Opened now, because syft could replace it with a link to the token.
         let file = File::create_new(folder.join("details"))?;
 
@@ -117,14 +124,22 @@ impl Syft {
         let output = unattended::run(command, folder, confinement, &LIMITS).await?;
 
         let details = io::read_to_string(file.take(LIMITS.output_bytes_max))?;
-        complete(&output, &details)
+        complete(&output, &details, programs)
     }
 }
 
+/// A string of JSON is one of Go, too, so no name can change the template.
+fn template(programs: &[String]) -> String {
+    let names = programs.iter().filter_map(|path| path.rsplit('/').next());
+    let pairs = String::from_iter(names.map(|name| format!(" {} 1", Value::from(name))));
+    ["{{$names := dict", &pairs, "}}", DETAILS].concat()
+}
+
 /// Adds what syft has not checked, although it has succeeded.
-fn complete(spdx: &[u8], details: &str) -> anyhow::Result<Sbom> {
+fn complete(spdx: &[u8], details: &str, mut programs: Vec<String>) -> anyhow::Result<Sbom> {
     let (system, rest) = details.split_once('\n').unwrap_or_default();
-    let (maintainers, errors) = rest.split_once('\n').unwrap_or_default();
+    let (maintainers, rest) = rest.split_once('\n').unwrap_or_default();
+    let (files, errors) = rest.split_once('\n').unwrap_or_default();
     // syft copies each JAR, and skips it if that fails.
     let causes = ["no space left on device", "disk quota exceeded"];
     let is_full = causes.iter().any(|cause| errors.contains(cause));
@@ -135,6 +150,12 @@ fn complete(spdx: &[u8], details: &str) -> anyhow::Result<Sbom> {
     if list.systems().is_empty() {
         list.merge(sbom::read(system.as_bytes())?);
     }
+
+    let files: Vec<(String, String)> = serde_json::from_str(files)?;
+    let explained =
+        HashSet::<String>::from_iter(files.iter().map(|(root, file)| usual_path(root, file)));
+    programs.retain(|path| !explained.contains(&usual_path("", path)));
+    list.add_programs(programs.iter().map(String::as_str));
 
     for line in errors.lines() {
         let (path, error): (String, String) = serde_json::from_str(line)?;

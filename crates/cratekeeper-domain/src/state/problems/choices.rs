@@ -149,6 +149,15 @@ impl Choices {
         newest_first.find(|version| requirement.matches(version.semver()))
     }
 
+    /// Returns the newest versions that match a dependency, with or without a fault.
+    pub fn matching(&self, dependency: &Dependency) -> impl Iterator<Item = &Version> {
+        let requirement = VersionReq::parse(&dependency.req).ok();
+        let newest_first = self.versions.iter().map(|choice| &choice.version).rev();
+        newest_first.filter(move |version| {
+            requirement.as_ref().is_some_and(|it| it.matches(version.semver()))
+        })
+    }
+
     /// Returns the problem of one version, unless it is only yanked or removed.
     pub fn problem_in(&self, version: &Version) -> Option<Problem> {
         let choice = self.versions.iter().find(|it| it.version == *version)?;

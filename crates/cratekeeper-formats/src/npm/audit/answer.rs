@@ -41,10 +41,16 @@ impl<'a> Findings<'a> {
         Findings { audit, places, advisories: Map::new(), count: 0 }
     }
 
-    /// Adds an advisory about a package, if it affects a version of the audit.
-    pub fn add(&mut self, name: &str, advisory: &PublicAdvisory) -> Result<(), Rejection> {
+    /// Adds an advisory about a package, if it affects a version of the audit. It is not about the versions in `own`.
+    pub fn add(
+        &mut self,
+        name: &str,
+        advisory: &PublicAdvisory,
+        own: &BTreeSet<&str>,
+    ) -> Result<(), Rejection> {
         let mut hits = BTreeMap::new();
-        for version in self.audit.packages.get(name).into_iter().flatten() {
+        let versions = self.audit.packages.get(name).into_iter().flatten();
+        for version in versions.filter(|it| !own.contains(it.as_str())) {
             if let Some(range) = advisory.range_of(version) {
                 let hit = hits.entry(range.to_string()).or_insert_with(|| Hit {
                     name,

@@ -19,7 +19,7 @@ fn answer(shape: Shape, request: &Value, ranges: [&str; 2]) -> Value {
     };
     let audit = Audit::parse(shape, &gzip(request.to_string().as_bytes())).unwrap();
     let mut findings = Findings::new(&audit);
-    findings.add("pad", &advisory).unwrap();
+    findings.add("pad", &advisory, &BTreeSet::new()).unwrap();
     serde_json::from_slice(&findings.render()).unwrap()
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use cratekeeper_base::with_causes;
 use cratekeeper_domain::{PackageId, SbomOrigin};
 use cratekeeper_formats::krate::packaged_lock::PackagedLock;
+use cratekeeper_formats::sbom::Sbom;
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::gaps::Gap;
 use cratekeeper_services::audit::report::Contents;
@@ -16,12 +17,39 @@ use cratekeeper_services::releases::platforms::ResolvedRelease;
 use crate::error::ApiError;
 use crate::limits::AUDITED_PACKAGES_MAX;
 
-const NO_PUBLISHER_LIST: &str = "The publisher has uploaded no lock file. The worker misses bundled JavaScript, and crates in programs that were built without `cargo auditable`.";
-const NO_WORKER_LIST: &str =
-    "No worker has listed the image. Only the publisher's list was checked.";
+const NO_PUBLISHER_LIST: &str =
+    "The publisher has uploaded no lock file, and the worker misses bundled JavaScript.";
+const OLD_WORKER_LIST: &str = "The publisher has uploaded no lock file. A worker older than 0.7.0 has listed the image, which misses bundled JavaScript, and crates in programs that were built without `cargo auditable`.";
+const NO_WORKER_LIST: &str = "No worker has listed the image. Only the publisher's list was checked, which can miss the crates in Rust programs.";
 const LIBRARY: &str = "The users of a library choose the versions of its dependencies. So only direct dependencies count, and only if all matching versions have an advisory.";
 const PROGRAM: &str =
     "The SBOM is the `Cargo.lock` in the crate, which `cargo install` uses only with `--locked`.";
+
+/// What the verdict needs of one list.
+#[derive(Clone, Default)]
+struct ListFacts {
+    gaps: Vec<Gap>,
+    names_system: bool,
+    has_crates: bool,
+    knows_programs: bool,
+    is_partial: bool,
+}
+
+impl ListFacts {
+    fn new(list: &Sbom, origin: SbomOrigin) -> ListFacts {
+        ListFacts {
+            gaps: Gap::in_list(list, Some(origin)),
+            names_system: !list.systems().is_empty(),
+            has_crates: list.has_crates(),
+            knows_programs: list.programs().is_some(),
+            is_partial: list.is_partial(),
+        }
+    }
+
+    fn unread(gap: Gap) -> ListFacts {
+        ListFacts { gaps: vec![gap], ..ListFacts::default() }
+    }
+}
 
 /// Joins the lists of a version, or those of all platforms of an image.
 pub(super) async fn contents(
@@ -33,8 +61,8 @@ pub(super) async fn contents(
     let mut worker_runs = None;
     // Each origin has its own limit. Otherwise, large lists of the publisher could keep those of the worker unread.
     let mut loaded = BTreeMap::<SbomOrigin, u32>::new();
-    // Platforms often share a list. This has the gaps of each, and whether it names a distribution.
-    let mut read = BTreeMap::<_, (Vec<Gap>, bool)>::new();
+    // Platforms often share a list.
+    let mut read = BTreeMap::<_, ListFacts>::new();
     for part in parts {
         let sboms = app.cluster.sboms(id, &part.release)?;
         if sboms.uses_packaged_lock(id) {
@@ -44,44 +72,45 @@ pub(super) async fn contents(
             worker_runs = Some(Workers::running(app).await.can_read(app, &image));
         }
 
-        let (mut gaps, mut names_system) = (Vec::new(), false);
+        let (mut worker, mut publisher) = (ListFacts::default(), ListFacts::default());
         for (origin, stored) in sboms.lists() {
             let object = stored.list;
             let packages = loaded.entry(origin).or_default();
-            let outcome = match read.get(&(object.checksum, origin)) {
+            let facts = match read.get(&(object.checksum, origin)) {
                 Some(known) => known.clone(),
-                None if *packages > AUDITED_PACKAGES_MAX => (vec![Gap::TooManyPackages], false),
+                None if *packages > AUDITED_PACKAGES_MAX => ListFacts::unread(Gap::TooManyPackages),
                 None => match load(&app.store, object).await {
                     Ok(list) => {
-                        let has_system = !list.systems().is_empty();
-                        let in_list = Gap::in_list(&list, Some(origin));
+                        let facts = ListFacts::new(&list, origin);
                         *packages += list.packages();
                         contents.list.merge(list);
-                        (in_list, has_system)
+                        facts
                     }
                     Err(error) => {
                         tracing::warn!(%id, ?error, "cannot read a list of contents");
-                        (vec![Gap::Unreadable(origin)], false)
+                        ListFacts::unread(Gap::Unreadable(origin))
                     }
                 },
             };
-            gaps.extend_from_slice(&outcome.0);
-            names_system |= outcome.1;
-            read.insert((object.checksum, origin), outcome);
+            read.insert((object.checksum, origin), facts.clone());
+            *(if origin == SbomOrigin::Worker { &mut worker } else { &mut publisher }) = facts;
         }
+        worker.gaps.retain(|gap| !(publisher.has_crates && gap.needs_only_crates()));
+        contents.is_partial |= publisher.is_partial && sboms.worker.is_none();
 
         let is_awaited = worker_runs == Some(true);
         let lack = if part.is_present {
-            Gap::of_release(&sboms, part.is_container, is_awaited, names_system)
+            Gap::of_release(&sboms, part.is_container, is_awaited, publisher.names_system)
         } else {
             Some(Gap::NoManifest)
         };
         contents.notes.extend(match (&sboms.worker, &sboms.publisher) {
-            (Some(_), None) => Some(NO_PUBLISHER_LIST),
+            (Some(_), None) if worker.knows_programs => Some(NO_PUBLISHER_LIST),
+            (Some(_), None) => Some(OLD_WORKER_LIST),
             (None, Some(_)) if part.is_container && lack.is_none() => Some(NO_WORKER_LIST),
             _ => None,
         });
-        for gap in lack.iter().chain(&gaps) {
+        for gap in lack.iter().chain(&worker.gaps).chain(&publisher.gaps) {
             contents.gaps.push(gap.to_api(part.platform.as_deref()));
         }
     }

@@ -1,5 +1,6 @@
 //! Answers audits from this registry's own list of advisories. They contain the names of private packages, so no part of them reaches another host.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Router;
@@ -10,9 +11,11 @@ use cratekeeper_domain::limits::AUDIT_BYTES_MAX;
 use cratekeeper_domain::{Format, PackageId, Visibility};
 use cratekeeper_formats::npm;
 use cratekeeper_formats::npm::audit::{Audit, Findings, Shape};
+use cratekeeper_formats::sbom::Component;
 use cratekeeper_mirror::public::owner::{deciding_id, is_public};
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::gaps::Gap;
+use cratekeeper_services::audit::own::is_own;
 use http::header::CONTENT_TYPE;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
@@ -118,20 +121,27 @@ fn answer(
     let mut findings = Findings::new(audit);
     for (name, versions) in &audit.packages {
         let named = versions.iter().map(String::as_str);
-        // Reports about a name of ours are about a stranger's package. An invalid name cannot be ours, and a hidden package must change no answer.
+        let (advisories, mut own) =
+            (app.mirrors.osv.about_name(Format::Npm, name), BTreeSet::new());
+        // An invalid name cannot be ours, and a hidden package must change no answer.
         if let Ok(lower_case) = npm::id(&name.to_ascii_lowercase())
             && let id = deciding_id(&app.cluster, name, &lower_case)?
             && !is_public(&app.cluster, &id)?
             && !seems_public(app, visibility, &id)?
         {
+            note_audit(app, request.sender(), &id, named.clone());
+            // Reports about a name of ours are about a stranger's package, which has the versions that we lack.
+            let is_visible =
+                !advisories.is_empty() && app.cluster.can_see_package(visibility, &id)?;
+            for version in named.filter(|_| is_visible) {
+                let component = Component::of(Format::Npm, id.name(), version);
+                own.extend(is_own(&app.cluster, &component)?.then_some(version));
+            }
+        } else if let Some(id) = mirror.and_then(|mirror| mirror.id(name)) {
             note_audit(app, request.sender(), &id, named);
-            continue;
         }
-        if let Some(id) = mirror.and_then(|mirror| mirror.id(name)) {
-            note_audit(app, request.sender(), &id, named);
-        }
-        for advisory in app.mirrors.osv.about_name(Format::Npm, name) {
-            findings.add(name, &advisory)?;
+        for advisory in &advisories {
+            findings.add(name, advisory, &own)?;
         }
     }
     Ok(findings.render())

@@ -110,7 +110,10 @@ async fn fixed(
     let open = |part| mirror.open_fixed(id, known, part);
     // Size and date of a new file arrive with the upstream's response.
     let (bytes, modified_ms, mut arriving) = match known {
-        Some(file) => (Some(file.bytes), date_of_version(&file.version), None),
+        Some(file) => {
+            mirror.revalidate(id);
+            (Some(file.bytes), date_of_version(&file.version), None)
+        }
         None => {
             let file = open(None).await?;
             (file.bytes, file.modified_ms, Some(file.content))

@@ -133,7 +133,7 @@ impl PublicMirror {
         }
     }
 
-    async fn receive_fixed(
+    pub(super) async fn receive_fixed(
         &self,
         id: &PublicId,
         file: &GrowingFile,
@@ -156,9 +156,11 @@ impl PublicMirror {
             Some(bytes) => Some(bytes),
             // Such a response can end too early without an error.
             None => {
-                let asking = self.upstream.fixed_file_bytes(path);
+                let asking = self.upstream.fixed_file_head(path);
                 let answer = self.measures.request(What::Tarball, path, asking).await;
-                answer.map_err(|fault| MirrorFailure::of_fault(&fault, path, &self.name))?
+                let head =
+                    answer.map_err(|fault| MirrorFailure::of_fault(&fault, path, &self.name))?;
+                head.and_then(|it| it.bytes)
             }
         };
         let (name, received, is_html) = (path.to_owned(), Arc::clone(content), file.is_html());
@@ -169,7 +171,8 @@ impl PublicMirror {
             return Ok(());
         }
 
-        let reason = "the upstream sent an incomplete file, or a web page in its place";
+        let reason =
+            "the upstream sent an incomplete file, or a web page or a message in its place";
         tracing::warn!(upstream = %self.name, subject = path, error = reason, "a request to an upstream failed");
         self.measures.note_unusable(path, reason);
         Err(MirrorFailure::unusable(path, &self.name))

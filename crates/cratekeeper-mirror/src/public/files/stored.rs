@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use cratekeeper_base::with_causes;
-use cratekeeper_domain::{FetchedFile, ObjectId, PublicId};
+use cratekeeper_domain::{FetchedFile, Format, ObjectId, PublicId};
 use cratekeeper_store::{ChunkStream, StoreError, StoredFile};
 use futures::{StreamExt, TryStreamExt, stream};
 
@@ -86,7 +86,12 @@ impl PublicMirror {
     ) -> Result<OpenFile, CacheMiss> {
         let object = file.object.ok_or(CacheMiss::NoObject)?;
         let stored = StoredFile::in_object(file.checksum, object, file.bytes);
-        let begun = self.read_ahead(stored, part.filter(|it| *it != (0..file.bytes)), from).await;
+        let begun = match part.filter(|it| *it != (0..file.bytes)) {
+            part @ Some(_) if id.format() == Format::Image => {
+                self.files.store.read_layer(stored, part).await
+            }
+            part => self.read_ahead(stored, part, from).await,
+        };
         let chunks = begun.map_err(|error| CacheMiss::after(&error, id, file, object))?;
         self.measures.tarballs.count(Origin::Cache);
         let (mirror, package, sent) = (Arc::clone(self), id.clone(), file.clone());

@@ -59,6 +59,8 @@ pub(super) struct IndexedList {
     pub(super) sections: Vec<Section>,
     pub(super) names_system: bool,
     pub(super) has_guesses: bool,
+    pub(super) has_crates: bool,
+    pub(super) is_partial: bool,
     local_crates: Box<[NameHash]>,
 }
 
@@ -215,6 +217,8 @@ impl Index {
             row: Row::new(numbers),
             sections: Vec::from_iter(sections),
             has_guesses: list.components().any(Component::is_guess),
+            has_crates: list.has_crates(),
+            is_partial: list.is_partial(),
             names_system: !list.systems().is_empty(),
             local_crates: list.local_crates().iter().map(|it| NameHash::new(&it.name)).collect(),
         }

@@ -188,7 +188,7 @@ fn summarize<'a>(
         }
 
         let (of_findings, is_affected) = worst;
-        let has_gaps = release.gap.is_some() || !verdicts.is_current();
+        let has_gaps = release.gap.is_some() || release.is_partial || !verdicts.is_current();
         let of_release = of_findings.max(verdict([], has_gaps, &tally.dismissals));
         if row.release.is_empty() || row.verdict < of_release {
             (row.verdict, row.release) = (of_release, name.to_owned());

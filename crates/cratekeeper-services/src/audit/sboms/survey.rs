@@ -14,6 +14,7 @@ use crate::app::App;
 use crate::audit::findings::{Finding, Fold, advisories_of, findings_among};
 use crate::audit::gaps::Gap;
 use crate::audit::own::is_own;
+use crate::audit::refusals::refusal_of;
 use crate::audit::verdict::Dependencies;
 use crate::releases::in_use::{Tarball, UsedRelease};
 
@@ -29,6 +30,8 @@ pub(super) struct Comparison {
     revision: u64,
     /// Versions of a package share them. Their advisories have neither ranges nor texts.
     pub(super) findings: Arc<[Arc<Finding>]>,
+    /// The refusal by a mirror, if there is one. `None` until the policy is applied.
+    refusal: Option<Option<Arc<Finding>>>,
 }
 
 #[derive(Default)]
@@ -68,6 +71,8 @@ pub(super) struct SurveyedRelease {
     pub(super) affected: Row,
     /// A sentence about its first gap.
     pub(super) gap: Option<String>,
+    /// Its lists can lack indirect dependencies. That is no gap, but it is not clean either.
+    pub(super) is_partial: bool,
     /// Set if its list is the lock file in its tarball.
     pub(super) tarball: Option<Tarball>,
 }
@@ -99,6 +104,19 @@ fn lists_in(index: &Index, tarball: Tarball) -> (Vec<&IndexedList>, Option<Strin
         Some(PackagedLock::List(list)) => (vec![list], list.gaps.first().map(Gap::to_string)),
         Some(other) => (Vec::new(), Gap::of_lock(other).map(|it| it.to_string())),
         None => (Vec::new(), Some(UNREAD_CRATE.to_owned())),
+    }
+}
+
+impl Comparison {
+    /// Returns a copy whose findings include the refusal, unless an advisory about malware explains it.
+    fn with_refusal(&self) -> Comparison {
+        let mut copy = self.clone();
+        if let Some(Some(refusal)) = &self.refusal
+            && !self.findings.iter().any(|it| it.is_malware())
+        {
+            copy.findings = self.findings.iter().chain([refusal]).cloned().collect();
+        }
+        copy
     }
 }
 
@@ -154,6 +172,7 @@ impl Survey {
                     stored_ecosystems.extend(tarball.is_none().then_some(section.0));
                 }
 
+                let is_partial = !lists.is_empty() && lists.iter().all(|it| it.is_partial);
                 contents.push(lists);
                 releases.push(SurveyedRelease {
                     name: release.tag.as_ref().unwrap_or(&release.name).clone(),
@@ -162,6 +181,7 @@ impl Survey {
                     dependencies: Arc::clone(direct),
                     affected: Row::default(),
                     gap: gap.or_else(|| direct.gap.as_ref().map(Gap::to_string)),
+                    is_partial,
                     tarball,
                 });
             }
@@ -169,16 +189,17 @@ impl Survey {
             packages.push(SurveyedPackage { id: id.clone(), positions, releases, not_in_use });
         }
         compare(app, &index, &is_used, &sections, comparisons);
+        add_refusals(app, usage.basis, comparisons)?;
 
         let mut affected = Vec::new();
         let mut positions = vec![None; index.end()];
         for (known, position) in comparisons.iter().zip(&mut positions) {
             if let Some(comparison) = known
-                && !comparison.findings.is_empty()
+                && (!comparison.findings.is_empty() || matches!(comparison.refusal, Some(Some(_))))
                 && !is_own(&app.cluster, &comparison.component)?
             {
                 *position = u32::try_from(affected.len()).ok();
-                affected.push(comparison.clone());
+                affected.push(comparison.with_refusal());
             }
         }
 
@@ -250,9 +271,19 @@ fn compare(
                 none if none.is_empty() => Arc::default(),
                 found => found.into_iter().map(|finding| share(finding, &mut shared)).collect(),
             };
-            comparisons[number] = Some(Comparison { component, revision, findings });
+            comparisons[number] = Some(Comparison { component, revision, findings, refusal: None });
         }
     }
+}
+
+/// Applies the policy to new components. After its change, applies it to all, and also after a pass, which finds what upstreams have removed.
+fn add_refusals(app: &App, basis: Basis, comparisons: &mut Comparisons) -> Result<(), ReadError> {
+    let last = app.audit.sboms.survey.read().basis;
+    let is_outdated = (last.as_of_ms, last.examined_with) != (basis.as_of_ms, basis.examined_with);
+    for known in comparisons.iter_mut().flatten().filter(|it| is_outdated || it.refusal.is_none()) {
+        known.refusal = Some(refusal_of(app, &known.component)?.map(Arc::new));
+    }
+    Ok(())
 }
 
 /// Returns an equal finding from `shared`, or adds this one without its ranges and texts.

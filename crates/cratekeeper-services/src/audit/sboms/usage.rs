@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{ContentDigest, ImageName, PackageId, StreamId};
+use cratekeeper_domain::{ContentDigest, ImageName, PackageId, SbomOrigin, StreamId};
 use tokio::task::yield_now;
 
 use super::index::{Index, IndexedList};
@@ -131,13 +131,19 @@ impl Usage {
         for (part, is_container) in self.parts_of(release) {
             let sboms = app.cluster.sboms(id, &part)?;
             let mut names_system = false;
+            let uploaded =
+                sboms.publisher.as_ref().map(|it| (it.list.checksum, SbomOrigin::Publisher));
+            let has_crates =
+                uploaded.and_then(|key| index.lists.get(&key)).is_some_and(|it| it.has_crates);
             for (origin, stored) in sboms.lists() {
                 let Some(list) = index.lists.get(&(stored.list.checksum, origin)) else {
                     gap = gap.or_else(|| Some(UNREAD.to_owned()));
                     continue;
                 };
                 names_system |= list.names_system;
-                gap = gap.or_else(|| list.gaps.first().map(Gap::to_string));
+                let mut open =
+                    list.gaps.iter().filter(|it| !(has_crates && it.needs_only_crates()));
+                gap = gap.or_else(|| open.next().map(Gap::to_string));
                 lists.push(list);
             }
 

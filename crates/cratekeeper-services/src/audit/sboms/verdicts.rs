@@ -122,7 +122,7 @@ impl Verdicts {
 
         let is_current =
             !self.is_outdated && !release.is_unread_crate() && package.is_unchanged(&self.app)?;
-        let has_gaps = release.gap.is_some() || !is_current;
+        let has_gaps = release.gap.is_some() || release.is_partial || !is_current;
         let listed =
             release.affected.numbers().flat_map(|place| &*self.survey.affected[place].findings);
         let direct = self.concerns(release)?.into_iter().flat_map(|it| &it.findings);

@@ -1,15 +1,16 @@
-//! Records new high findings that are not folded, and malware, so that webhooks report them. The leader compares the survey with the history, so the next
+//! Records new high findings that are not folded, so that webhooks report them. An attack is news for each package that gets it. The leader compares the survey with the history, so the next
 //! leader misses no advisory, and repeats none.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::mem::take;
 use std::time::Duration;
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::{REPORTED_ADVISORIES_MAX, REPORTED_PACKAGES_MAX};
 use cratekeeper_domain::{
-    Actor, AdvisoryVersion, AffectedPackage, AuditCommand, Ecosystem, Feature, FindingsReport,
-    ReportSubject, ReportedFindings, Severity,
+    Actor, AdvisoryVersion, AffectedPackage, AuditCommand, Checksum, Ecosystem, Feature,
+    FindingsReport, PackageId, ReportSubject, ReportedFindings, Severity,
 };
 use cratekeeper_formats::sbom::Component;
 use tokio::time::{Instant, timeout};
@@ -108,9 +109,9 @@ impl Watch {
         self.since_ms.unwrap_or(self.started_at_ms)
     }
 
-    /// Removes the findings that can wait. Malware cannot, and neither can what may come from a new advisory.
+    /// Removes the findings that can wait. Attacks cannot, and neither can what may come from a new advisory.
     fn defer(&mut self, new: &mut Vec<NewFinding<'_>>, revisions: &BTreeMap<Ecosystem, u64>) {
-        for candidate in new.iter().filter(|it| !it.finding.is_malware()) {
+        for candidate in new.iter().filter(|it| !it.finding.is_attack()) {
             if let Some(ecosystem) = candidate.component.ecosystem()
                 && self.revisions.get(&ecosystem) == revisions.get(&ecosystem)
             {
@@ -138,10 +139,9 @@ fn unreported<'a>(survey: &'a Survey, known: &ReportedFindings) -> Vec<NewFindin
         for finding in affected.findings.iter() {
             let candidate = NewFinding { position, component: &affected.component, finding };
             let is_high = finding.fold.is_none() && finding.advisory.rating() >= Severity::High;
-            // A twin that arrives later can rename an advisory. But the aliases of malware can be known as mere vulnerabilities.
-            let mut ids =
-                finding.advisory.ids().take(if finding.is_malware() { 1 } else { usize::MAX });
-            if is_high && !ids.any(|id| known.advisories.contains(id)) {
+            // A twin that arrives later can rename an advisory.
+            let is_known = finding.advisory.ids().any(|id| known.advisories.contains(id));
+            if is_high && (finding.is_attack() || !is_known) {
                 new.push(candidate);
             }
         }
@@ -161,28 +161,18 @@ fn reports_about(
     let stored = read.map(|(key, _)| key.0).filter(|it| survey.stored_ecosystems.contains(it));
     let first_compared = &BTreeSet::from_iter(stored) - &known.ecosystems;
 
-    let Impact { report, examples } = impact_of(app, survey, new, since_ms)?;
+    let Impact { report, examples } = impact_of(app, survey, new, known, since_ms)?;
     let mut concerned = examples.values().filter_map(|it| it.component.ecosystem());
     let is_first = concerned.any(|ecosystem| first_compared.contains(&ecosystem));
 
     let mut reports = Vec::new();
     if must_sum_up || is_first || examples.len() > MESSAGES_MAX {
-        // Only the first part names packages, so only it causes a message.
-        let mut packages = report.packages;
-        for part in report.advisories.chunks(REPORTED_ADVISORIES_MAX) {
-            reports.push(FindingsReport {
-                advisories: part.to_vec(),
-                packages: std::mem::take(&mut packages),
-                ..FindingsReport::default()
-            });
-        }
+        reports.extend(in_parts(report));
     } else {
         for (id, example) in &examples {
             let same = Vec::from_iter(new.iter().copied().filter(|it| it.advisory() == *id));
-            reports.push(FindingsReport {
-                subject: Some(example.subject()),
-                ..impact_of(app, survey, &same, since_ms)?.report
-            });
+            let of_one = impact_of(app, survey, &same, known, since_ms)?.report;
+            reports.extend(in_parts(FindingsReport { subject: Some(example.subject()), ..of_one }));
         }
     }
 
@@ -195,15 +185,23 @@ fn reports_about(
     Ok(reports)
 }
 
+/// Only the first part names packages, so only it causes a message.
+fn in_parts(mut report: FindingsReport) -> Vec<FindingsReport> {
+    let ids = take(&mut report.advisories);
+    let parts = ids.chunks(REPORTED_ADVISORIES_MAX);
+    parts.map(|part| FindingsReport { advisories: part.to_vec(), ..take(&mut report) }).collect()
+}
+
 fn impact_of<'a>(
     app: &App,
     survey: &Survey,
     new: &[NewFinding<'a>],
+    known: &ReportedFindings,
     since_ms: u64,
 ) -> Result<Impact<'a>, ReadError> {
     let mut packages = Vec::new();
     let mut examples = BTreeMap::new();
-    let mut ids: BTreeSet<&str> = BTreeSet::new();
+    let mut ids = BTreeSet::new();
     for package in survey.packages.iter().filter(|_| !new.is_empty()) {
         let dismissals = Dismissals::of(&app.cluster, &package.id)?;
         let mut advisories = HashSet::new();
@@ -215,14 +213,15 @@ fn impact_of<'a>(
             let is_old = is_old_crate(app, release, since_ms)?;
             let mut is_affected = false;
             for &found in release.affected.numbers().flat_map(|it| at_position(new, it)) {
-                let is_news = !is_old || found.finding.is_malware();
+                let key = found.key_for(&package.id);
+                let is_news = key.as_ref().map_or(!is_old, |it| !known.advisories.contains(it));
                 if !is_news || dismissals.covering(found.finding).is_some() {
                     continue;
                 }
                 is_affected = true;
                 if advisories.insert(found.advisory()) {
                     examples.entry(found.advisory()).or_insert(found);
-                    ids.extend(found.ids());
+                    ids.extend(found.ids().map(str::to_owned).into_iter().chain(key));
                 }
             }
             releases += u32::from(is_affected);
@@ -240,14 +239,14 @@ fn impact_of<'a>(
     packages.sort_by_key(|it| Reverse((it.advisories, it.releases)));
     packages.truncate(REPORTED_PACKAGES_MAX);
     let report = FindingsReport {
-        advisories: ids.into_iter().map(str::to_owned).collect(),
+        advisories: ids.into_iter().collect(),
         packages,
         ..FindingsReport::default()
     };
     Ok(Impact { report, examples })
 }
 
-/// Of such a crate, only malware is reported. Otherwise, an upgrade or an import would announce the flaws of years as news.
+/// Of such a crate, only attacks are reported. Otherwise, an upgrade or an import would announce the flaws of years as news.
 fn is_old_crate(app: &App, release: &SurveyedRelease, since_ms: u64) -> Result<bool, ReadError> {
     let Some(tarball) = release.tarball else { return Ok(false) };
     if tarball.published_at_ms < since_ms {
@@ -272,6 +271,14 @@ impl<'a> NewFinding<'a> {
     /// A report often gets its CVE later.
     fn ids(self) -> [&'a str; 2] {
         [self.advisory(), self.finding.advisory.id.as_str()]
+    }
+
+    /// Returns how the history remembers an attack on a package. Its name can be hidden, and an `@` would mean a refused crate.
+    fn key_for(self, package: &PackageId) -> Option<String> {
+        let key = || {
+            format!("{} {}", self.finding.advisory.id, Checksum::of(package.as_str().as_bytes()))
+        };
+        self.finding.is_attack().then(key)
     }
 
     fn subject(self) -> ReportSubject {

@@ -11,6 +11,7 @@ use cratekeeper_formats::requirements::Outline;
 use cratekeeper_formats::retention::{ReleaseFacts, ReleaseTag, Unit};
 
 use super::basis::Basis;
+use super::folders;
 use crate::app::App;
 
 #[derive(Default)]
@@ -32,8 +33,16 @@ pub(super) struct Inventory {
 }
 
 impl Inventory {
-    /// Reads the whole package, so it blocks for a while.
+    /// Reads the whole package and those in its versions, so it blocks for a while.
     pub(super) fn read(app: &App, id: &PackageId, basis: &Basis) -> anyhow::Result<Inventory> {
+        let mut inventory = Inventory::read_alone(app, id, basis)?;
+        let read_inner = |inner: &PackageId| Ok(Inventory::read_alone(app, inner, basis)?.releases);
+        folders::add_inner(app, id, &mut inventory.releases, read_inner)?;
+        folders::add_outer(app, id, &mut inventory.releases)?;
+        Ok(inventory)
+    }
+
+    fn read_alone(app: &App, id: &PackageId, basis: &Basis) -> anyhow::Result<Inventory> {
         let (cluster, mut inventory) = (&app.cluster, Inventory::default());
         let image = id.image();
         match &image {
@@ -47,9 +56,11 @@ impl Inventory {
         inventory.seen.rules = basis.storage.rules_position();
         for release in &mut inventory.releases {
             let key = UseKey::new(id, &release.name);
-            let [pulled, checked] = basis.uses.last_days(key);
+            let [pulled, checked, in_bulk] = basis.uses.last_days(key);
             inventory.use_keys.push(key);
-            release.pulled_on = pulled.filter(|_| image.is_some());
+            if image.is_some() {
+                (release.pulled_on, release.pulled_alone_on) = (pulled.max(in_bulk), pulled);
+            }
             release.downloaded_on = release.downloaded_on.max(pulled).max(checked);
             release.restored_on = marks.touched_on.get(&release.name).copied();
         }

@@ -13,7 +13,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::sync::Semaphore;
 
-use super::basis::{Basis, Deadline};
+use super::basis::{Basis, Deadline, uses_for};
 use super::build_times;
 use super::dependencies::{Departure, NEVER, Release};
 use super::forecasts::last_forecast;
@@ -72,7 +72,7 @@ pub fn plan<'a>(
         let planning = async move {
             // Held until this is done, even if no one waits for it anymore.
             let _turn = turn;
-            let uses = node.downloads.last_uses_of(&node.cluster, &package);
+            let uses = uses_for(&node, &package).await?;
             let proposed = forecast.as_ref().and_then(|it| it.proposed.clone());
             let basis = Basis::new(&node, uses, proposed);
             let mut inventory = Inventory::read(&node, &package, &basis)?;

@@ -1,4 +1,5 @@
-//! Finds packages that syft would miss. It follows a hard link like a symbolic one, which leads nowhere if a later layer deletes its target.
+//! Follows the files that syft would miss through the layers: Rust programs, and hard links. It follows those like symbolic ones, which lead nowhere if a later
+//! layer deletes their target.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
@@ -11,15 +12,17 @@ const DESCRIPTIONS: [&str; 4] = ["/package.json", "/METADATA", "/PKG-INFO", ".ja
 const PATH_BYTES_MAX: usize = 512;
 
 #[derive(Default)]
-pub(super) struct HardLinks {
+pub(super) struct MissedFiles {
     layer: usize,
     /// The target of each link, and its layer.
     links: BTreeMap<PathBuf, (PathBuf, usize)>,
+    /// The layer of each Rust program.
+    programs: BTreeMap<PathBuf, usize>,
     /// The last layer that has deleted each path.
     deleted: BTreeMap<PathBuf, usize>,
 }
 
-impl HardLinks {
+impl MissedFiles {
     pub(super) fn start_layer(&mut self) {
         self.layer += 1;
     }
@@ -30,6 +33,7 @@ impl HardLinks {
             return;
         };
         self.links.remove(&path);
+        self.programs.remove(&path);
 
         let file_name = path.file_name().unwrap_or_default().to_string_lossy();
         if let Some(rest) = file_name.strip_prefix(".wh.") {
@@ -37,11 +41,26 @@ impl HardLinks {
             let deleted = if rest == ".wh..opq" { "" } else { rest };
             (self.deleted).insert(path.with_file_name(deleted), self.layer);
         } else if let Some(original) = target.and_then(normalized) {
+            // Cargo links each program to `deps`, which a later layer often deletes.
+            if self.programs.contains_key(&original) {
+                self.programs.insert(path.clone(), self.layer);
+            }
             let text = path.to_string_lossy();
             if DESCRIPTIONS.iter().any(|ending| text.ends_with(ending)) {
                 self.links.insert(path.clone(), (original, self.layer));
             }
         }
+    }
+
+    /// Notes that the last entry is a Rust program.
+    pub(super) fn add_program(&mut self, name: &Path) {
+        self.programs.extend(normalized(name).map(|path| (path, self.layer)));
+    }
+
+    /// Returns the absolute paths of the Rust programs that no layer has deleted or replaced.
+    pub(super) fn programs(&self) -> Vec<String> {
+        let left = self.programs.iter().filter(|(path, layer)| !self.is_deleted(path, **layer));
+        left.map(|(path, _)| format!("/{}", path.display())).collect()
     }
 
     /// Fails if a link has outlasted its target.
@@ -75,7 +94,7 @@ mod tests {
     const LINK: &str = "./venv/six-1.dist-info/METADATA";
 
     fn is_complete_after(layer: &[&str]) -> bool {
-        let mut links = HardLinks::default();
+        let mut links = MissedFiles::default();
         links.start_layer();
         links.add(Path::new("root/.wh..wh..opq"), None);
         links.add(Path::new(LINK), Some(Path::new("root/.cache/METADATA")));

@@ -1,0 +1,96 @@
+//! An image with a Rust program is clean only if a list explains that program.
+
+use std::fs;
+
+use cratekeeper_tests::{OsvReport, Tar, Visitor, wait_until};
+use tokio::process::Command;
+
+use super::worker::{has_syft, start_worker};
+use super::{Registry, image_of_layers, settled_audit};
+
+const SITE: &str = "usr/local/lib/python3.12/site-packages";
+const LOCK: &str = "[[package]]\nname = 'api'\nversion = '1.0.0'\n";
+
+async fn compile(registry: &Registry) -> Vec<u8> {
+    let folder = registry.cluster.scratch.path();
+    let source = registry.write("api.rs", "fn main() {}");
+    let mut rustc = Command::new("rustc");
+    let status = rustc.args([&source, "-Cstrip=symbols"]).current_dir(folder).status().await;
+    assert!(status.expect("rustc starts").success());
+    fs::read(folder.join("api")).expect("the program")
+}
+
+/// Returns a layer in which a Debian package and a wheel have installed the program.
+fn base(program: &[u8]) -> Vec<u8> {
+    let status = "Package: tool\nStatus: install ok installed\nArchitecture: amd64\nVersion: 1\n\n";
+    let texts = [
+        ("etc/os-release".to_owned(), "ID=debian\nVERSION_ID=\"99\"\n".to_owned()),
+        ("var/lib/dpkg/status".to_owned(), status.to_owned()),
+        ("var/lib/dpkg/info/tool.md5sums".to_owned(), format!("{}  bin/tool\n", "0".repeat(32))),
+        (
+            format!("{SITE}/uv-1.0.dist-info/METADATA"),
+            "Metadata-Version: 2.1\nName: uv\nVersion: 1.0\n".to_owned(),
+        ),
+        (format!("{SITE}/uv-1.0.dist-info/RECORD"), "../../../bin/uv,,\n".to_owned()),
+    ];
+    let tar = texts.iter().fold(Tar::new(), |tar, (path, text)| tar.file(path, text.as_bytes()));
+    tar.file("usr/bin/tool", program).file("usr/local/bin/uv", program).finish()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rust_program_needs_its_lock_file() {
+    if !has_syft() {
+        return;
+    }
+    let registry = Registry::start(1).await;
+    registry.osv.add(OsvReport::distribution("Debian:99", "CVE-2020-9", "zlib", None, "low"));
+    let (admin, program) = (registry.cluster.admin(), compile(&registry).await);
+    let own = Tar::new().file("app/tool", &program).file("app/\"}} x", &program).finish();
+    let deletion = Tar::new().file(".wh.app", b"").finish();
+    let images = [
+        ("scratch", vec![own.clone()], "unchecked"),
+        ("debian", vec![base(&program), own.clone()], "unchecked"),
+        ("installed", vec![base(&program)], "clean"),
+        ("deleted", vec![base(&program), own, deletion], "clean"),
+    ];
+    for (name, layers, _) in &images {
+        registry.push(name, "1", &image_of_layers(layers)).await;
+    }
+    let _worker = start_worker(&registry).await;
+    wait_until("all images are listed", async || {
+        admin.get("/api/v1/sbom/queue").await.json()["next"].is_null()
+    })
+    .await;
+
+    let lock = registry.write("Cargo.lock", LOCK);
+    for (name, _, verdict) in images {
+        let report = settled_audit(&admin, &format!("image:{name}"), "1").await;
+        assert_eq!(report["verdict"], verdict, "{name}: {report}");
+        if verdict == "unchecked" {
+            assert_eq!(report["gaps"][0]["kind"], "unlisted_program");
+            assert!(report["gaps"].to_string().contains("/app/tool"), "{report}");
+            let overview = admin.get("/api/v1/audit/overview").await.text();
+            assert!(overview.contains("No SBOM has the crates"), "{overview}");
+
+            let release = format!("image:{name}@1");
+            registry.succeeds(&["sbom", "upload", &release, &lock]).await;
+            registry.succeeds(&["audit", &release, "--fail-on", "low"]).await;
+        }
+    }
+    assert_eq!(admin.get("/api/v1/audit/overview").await.json()["total"], 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_without_indirect_dependencies_passes_but_is_not_clean() {
+    let registry = Registry::start(1).await;
+    let (admin, file) =
+        (registry.cluster.admin(), registry.write("requirements.txt", "flask==3.0.0\n"));
+    admin.must_publish("pypi:acme-app", "1.0").await;
+    registry.succeeds(&["sbom", "upload", "pypi:acme-app@1.0", &file]).await;
+
+    registry.succeeds(&["audit", "pypi:acme-app@1.0", "--fail-on", "low"]).await;
+    assert_eq!(settled_audit(&admin, "pypi:acme-app", "1.0").await["verdict"], "unchecked");
+    let visitor = Visitor::new(&registry.cluster.public_url).with_token(admin.token());
+    let page = visitor.get("/search?q=acme-app").await.text();
+    assert!(page.contains("not completely checked"), "{page}");
+}
