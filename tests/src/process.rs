@@ -62,8 +62,7 @@ impl Process {
 
     /// Returns how many bytes it has read from files.
     pub fn bytes_read(&self) -> usize {
-        let counters =
-            fs::read_to_string(format!("/proc/{}/io", self.pid())).expect("it runs");
+        let counters = fs::read_to_string(format!("/proc/{}/io", self.pid())).expect("it runs");
         let read = counters.lines().find_map(|line| line.strip_prefix("rchar: ")?.parse().ok());
         read.expect("Linux counts reads")
     }

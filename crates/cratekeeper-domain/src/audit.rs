@@ -70,7 +70,7 @@ pub struct ReportSubject {
     pub advisory: String,
     /// `high`, `critical`, `unrated` or `malware`.
     pub severity: String,
-    /// Such as `npm lodash`.
+    /// Such as `npm lodash`. For a refusal, the version follows.
     pub component: String,
     pub fixed_in: Option<String>,
 }

@@ -92,10 +92,11 @@ impl Sbom {
         known.extend(paths.into_iter().take(space).map(printable));
     }
 
-    /// Returns whether it has the contents of a `Cargo.lock`.
-    pub fn has_crates(&self) -> bool {
+    /// Returns whether it has the contents of a `Cargo.lock`. The crates in a scan of an image can be those of other programs.
+    pub fn explains_programs(&self) -> bool {
+        let is_scan = self.programs.is_some() || !self.systems.is_empty();
         !self.local_crates.is_empty()
-            || self.components().any(|it| it.format() == Some(Format::Crate))
+            || (!is_scan && self.components().any(|it| it.format() == Some(Format::Crate)))
     }
 
     /// Returns whether one of its files may lack indirect dependencies.

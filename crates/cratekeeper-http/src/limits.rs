@@ -21,6 +21,8 @@ pub(crate) const RETENTION_BODY_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub(crate) const PLANNED_RELEASES_MAX: usize = 10_000;
 /// Maximum number of releases in one plan for `package prune`.
 pub(crate) const PRUNED_RELEASES_MAX: usize = 200_000;
+/// The first such plan for a format reads the dependencies of all its versions.
+pub(crate) const PRUNE_PLAN_TIME_MAX: Duration = Duration::from_secs(5 * 60);
 /// Maximum size of a policy for mirrored crates. Rules can list many licenses.
 pub(crate) const POLICY_BODY_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Additional size for each denial in force, so that clients can send back the policy that they have read. A typical one has 150 bytes.

@@ -6,7 +6,7 @@ pub mod findings;
 pub mod gaps;
 pub mod own;
 pub mod problems;
-mod refusals;
+pub mod refusals;
 pub mod report;
 pub mod sboms;
 mod sentences;

@@ -57,7 +57,7 @@ impl PlainAnswer {
 }
 
 impl Validators {
-    fn of(headers: &HeaderMap) -> Validators {
+    pub fn of(headers: &HeaderMap) -> Validators {
         let short = |name| header(headers, name).filter(|it| it.len() <= VALIDATOR_BYTES_MAX);
         Validators {
             etag: short(ETAG).map(str::to_owned),

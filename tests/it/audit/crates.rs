@@ -235,6 +235,7 @@ async fn what_the_mirror_refuses_as_an_attack_is_a_finding() {
     assert_eq!(verdict(&admin, "kit").await, "vulnerable");
     let message = messages(&receiver, 1).await.remove(0);
     assert!(message.ends_with(": tool 1"), "{message}");
+    assert!(Value::from(receiver.accepted()).to_string().contains("cargo worm 1.0.0"));
 
     let file = cluster.scratch.path().join("Cargo.lock");
     fs::write(&file, lock("app", "worm")).unwrap();
@@ -248,13 +249,20 @@ async fn what_the_mirror_refuses_as_an_attack_is_a_finding() {
     assert_snapshot!(failed.stdout, @"
     Cargo.lock: 1 package; 1 is refused by the mirror
     SEVERITY  PACKAGE     HAS    FIXED IN      ADVISORIES
-    critical  cargo worm  1.0.0  no known fix  DENIED-336e139d6b
+    critical  cargo worm  1.0.0  no known fix  DENIED-89cdd00e2f
     Note: The mirror refuses cargo worm 1.0.0, because an administrator has denied it.
     ");
 
     cluster.cli("policy deny crates-io/worm@1.0.0 --undo").ok().await;
     assert!(audit().run().await.success);
     assert_eq!(problems(&admin).await, ["fine clean"]);
+
+    // No build has asked the mirror for this crate, so its other versions are unknown.
+    for (name, requirement) in [("pinned", "=1.0.0"), ("open", "1")] {
+        admin.publish(&library(name, "ghost", requirement)).await.expect_ok(name);
+    }
+    cluster.cli("policy deny crates-io/ghost@1.0.0 --reason malware").succeeds().await;
+    assert_eq!(problems(&admin).await, ["fine clean", "pinned vulnerable"]);
 }
 
 async fn restart(cluster: &mut Cluster) {

@@ -3,6 +3,7 @@
 use std::fs;
 
 use cratekeeper_tests::{OsvReport, Tar, Visitor, wait_until};
+use serde_json::json;
 use tokio::process::Command;
 
 use super::worker::{has_syft, start_worker};
@@ -47,7 +48,14 @@ async fn a_rust_program_needs_its_lock_file() {
     let (admin, program) = (registry.cluster.admin(), compile(&registry).await);
     let own = Tar::new().file("app/tool", &program).file("app/\"}} x", &program).finish();
     let deletion = Tar::new().file(".wh.app", b"").finish();
+    let built = Tar::new().file("target/deps/tool-1", &program);
+    let linked = built.entry(b'1', b"app/tool", "target/deps/tool-1", b"").finish();
     let images = [
+        (
+            "linked",
+            vec![base(&program), linked, Tar::new().file(".wh.target", b"").finish()],
+            "unchecked",
+        ),
         ("scratch", vec![own.clone()], "unchecked"),
         ("debian", vec![base(&program), own.clone()], "unchecked"),
         ("installed", vec![base(&program)], "clean"),
@@ -61,6 +69,13 @@ async fn a_rust_program_needs_its_lock_file() {
         admin.get("/api/v1/sbom/queue").await.json()["next"].is_null()
     })
     .await;
+
+    // These can be the crates of another program.
+    let scan = json!({"bomFormat": "CycloneDX", "components": [
+        {"type": "operating-system", "name": "debian", "version": "99"},
+        {"type": "library", "name": "other", "purl": "pkg:cargo/other@1.0.0"},
+    ]});
+    registry.upload("image:debian@1", &scan).await;
 
     let lock = registry.write("Cargo.lock", LOCK);
     for (name, _, verdict) in images {
@@ -93,4 +108,7 @@ async fn a_file_without_indirect_dependencies_passes_but_is_not_clean() {
     let visitor = Visitor::new(&registry.cluster.public_url).with_token(admin.token());
     let page = visitor.get("/search?q=acme-app").await.text();
     assert!(page.contains("not completely checked"), "{page}");
+    let overview = admin.get("/api/v1/audit/overview").await.json();
+    assert_eq!(overview["packages"][0]["verdict"], "unchecked", "{overview}");
+    assert_eq!(overview["releases"]["unchecked"], 0, "it would fail the gate of a team");
 }

@@ -1,10 +1,13 @@
 //! Layers can have many gigabytes. They pass through a node without staying in memory.
 
 use std::convert::Infallible;
+use std::fs;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use cratekeeper_tests::{Cluster, Image, ImageContent, amount, digest_of, figure, serving_images};
+use cratekeeper_tests::{
+    Cluster, Image, ImageContent, amount, digest_of, figure, files_beginning_with, serving_images,
+};
 use futures::future::join_all;
 use futures::stream;
 use reqwest::Body;
@@ -124,4 +127,22 @@ async fn a_pull_in_chunks_reads_the_layer_at_most_twice() {
     let times = (cluster.nodes[0].process().bytes_read() - before) as f64 / layer.len() as f64;
     figure("reads of a layer that is pulled in chunks", format!("{times:.2}"));
     assert!((1.0..=2.0).contains(&times), "the node has read the layer {times} times");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_repeated_chunk_reveals_a_corrupt_layer() {
+    let cluster = serving_images(1).start().await;
+    let layer = Bytes::from(vec![7; 1 << 20]);
+    let content = ImageContent::with(vec!["{}".into(), layer.clone()]);
+    cluster.admin().image("large/model").push("1", &content).await;
+    let object = files_beginning_with(&cluster.store(), &layer).pop().expect("its object");
+    fs::write(object, [&[8], &layer[1..]].concat()).expect("it is writable");
+
+    let url = format!("{}/v2/large/model/blobs/{}", cluster.nodes[0].url(), digest_of(&layer));
+    let http = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().expect("a client");
+    for is_sent in [true, false] {
+        let response =
+            http.get(&url).header(RANGE, "bytes=1000-").send().await.expect("a response");
+        assert_eq!(response.status() == 206 && response.bytes().await.is_ok(), is_sent);
+    }
 }

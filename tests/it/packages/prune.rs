@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use cratekeeper_tests::{
-    Cli, Cluster, FORMATS, MANAGED_FORMATS, NpmPackage, Outcome, Setup, kit_address, older_release,
-    prerelease, sample_id, small_image, wait_until,
+    Cli, Cluster, FORMATS, MANAGED_FORMATS, NpmPackage, Outcome, Setup, kit_address, objects_in,
+    older_release, prerelease, sample_id, small_image, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -254,11 +254,11 @@ async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
     registry.prune("maven:* --keep 0 --unpulled 2d --force").await;
     assert_eq!(registry.versions(&maven).await, snapshots[..3]);
     assert_eq!(registry.package(0, &maven).await["downloads"]["days"], json!([]));
-    registry.prune("pypi:* --unpulled 2d").await;
+    registry.prune("pypi:Acme_Kit --unpulled 2d").await;
     assert_eq!(registry.versions(&pypi).await, ["1.0", "2.0rc1"]);
 
     registry.prune("gem:* --unpulled 2d").await;
-    assert_eq!(registry.versions(&gem).await, ["1.0", "2.0.rc2", "2.0.rc3"]);
+    assert_eq!(registry.versions(&gem).await, ["1.0", "2.0.rc2"]);
     registry.prune("gem:* --keep 0 --unpulled 2d --force").await;
     assert_eq!(registry.versions(&gem).await, ["1.0"]);
 }
@@ -272,6 +272,10 @@ async fn prune_trusts_only_the_days_after_an_upgrade() {
     registry.assert_fails("maven:* --keep 0", NEEDS_LEVEL).await;
     let planned = registry.prune("maven:* --keep 0 --dry-run").await;
     assert!(planned.stderr.contains(NEEDS_LEVEL), "{}", planned.stderr);
+    // The older image may be the one that runs.
+    let spared = registry.prune("image:* --keep 1").await.stdout;
+    assert!(spared.contains("stays: its last downloads are not known"), "{spared}");
+    assert_eq!(registry.tags().await, ["v1", "v2"]);
 
     registry.cluster.nodes[0].unset("cluster.feature_level_max");
     registry.days_later("").await;
@@ -390,6 +394,23 @@ async fn prune_spares_what_rules_spare_unless_it_is_forced() {
     }
     assert_eq!(registry.versions("npm:@acme/base").await, ["2.0.0"]);
     assert_eq!(registry.tags().await, ["prod"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn there_is_no_plan_while_dependencies_cannot_be_read() {
+    let registry = Registry::start(1).await;
+    let (admin, kit) = (registry.cluster.admin(), sample_id("maven", "kit"));
+    for version in ["1-SNAPSHOT", "2.0"] {
+        admin.must_publish(&kit, version).await;
+    }
+    let store = registry.cluster.store();
+    for object in objects_in(&store) {
+        fs::remove_file(store.join("images").join(object)).expect("it is writable");
+    }
+
+    let path = format!("/api/v1/package/prune-plan?id={kit}");
+    admin.get(&path).await.expect_status(503);
+    admin.get(&format!("{path}&force=true")).await.expect_ok("a forced plan");
 }
 
 #[tokio::test(flavor = "multi_thread")]

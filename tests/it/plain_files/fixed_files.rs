@@ -60,6 +60,16 @@ async fn a_guessed_path_is_revalidated_daily() {
     assert!(!warnings().await.contains("notes.txt"));
     assert!(upstream.count(paths[0]) <= 2, "{:?}", upstream.request_lines());
 
+    let downloads = || upstream.request_lines().iter().filter(|it| it.starts_with("GET")).count();
+    let (before, requests) = (downloads(), upstream.count(paths[1]));
+    cluster.jump(4 * 24 * 60 * 60);
+    wait_until("it is revalidated again", async || {
+        get(&admin, paths[1]).await.text() == "first" && upstream.count(paths[1]) > requests
+    })
+    .await;
+    assert!(warnings().await.contains("SHA256SUMS"));
+    assert_eq!(downloads(), before, "it has not changed again");
+
     cluster.cli("upstream accept debian/24.04/SHA256SUMS").ok().await;
     assert_eq!(warnings().await, "");
     assert_eq!(get(&admin, paths[1]).await.text(), "other");
@@ -70,10 +80,14 @@ async fn a_file_that_arrives_compressed_is_unpacked() {
     let upstream = FileServer::start().await;
     let cluster = serving_files(1).set("upstream.debian", upstream.settings(None)).start().await;
     let (text, packed) = (b"{}".to_vec(), gzip(b"{}"));
-    for (path, expected) in
-        [("index.json", &text), ("1.0/a.json", &text), ("1.0/a.tar.gz", &packed)]
-    {
-        upstream.reply(path, Reply::body(packed.clone()).header("content-encoding", "gzip"));
+    for (path, sent, expected) in [
+        ("index.json", &packed, &text),
+        ("1.0/a.json", &packed, &text),
+        ("1.0/a.tar.gz", &packed, &packed),
+        ("by-hash/SHA256/0123abcd", &packed, &packed),
+        ("1.0/a.tar.gz.sha256", &text, &text),
+    ] {
+        upstream.reply(path, Reply::body(sent.clone()).header("content-encoding", "gzip"));
         assert_eq!(get(&cluster.admin(), path).await.expect_ok(path).body, *expected, "{path}");
     }
 }

@@ -127,4 +127,9 @@ async fn only_readers_get_audits_of_lists_and_trees() {
         assert_eq!(ids, [FLAW]);
     }
     assert!(!upstream.has_seen("left-pad"));
+
+    cluster.cli("policy deny npm/worm@1.0.0 --reason malware").succeeds().await;
+    let refused = admin.post(BULK, &json!({"worm": ["0.9.0", "1.0.0"]})).await.json();
+    assert_eq!(refused["worm"].as_array().map(Vec::len), Some(1), "{refused}");
+    assert_eq!(refused["worm"][0]["vulnerable_versions"], "=1.0.0");
 }

@@ -57,7 +57,9 @@ async fn a_message_never_becomes_a_file_without_a_checksum() {
         upstream
             .files
             .write_file(&MavenUpstream::path(artifact, ending), "This repository has moved\n");
-        get(&cluster.admin(), artifact, ending).await.expect_status(502);
+        let refused = get(&cluster.admin(), artifact, ending).await;
+        refused.expect_status(502);
+        assert!(refused.text().contains("answer cannot be used"), "{}", refused.text());
     }
 }
 

@@ -23,6 +23,8 @@ async fn a_version_stays_whole() {
     }
     paths.push("cli/1.4.0/notes.txt".to_owned());
     paths.extend(["20.04", "22.04", "24.04"].map(|it| format!("cli/1.4.0/ubuntu/{it}/cli")));
+    // A stray file makes `pump` a version of `fw`.
+    paths.extend(["readme.txt", "1.0/image", "2.0/image"].map(|it| format!("fw/pump/{it}")));
     for path in &paths {
         upload(&admin, path).await;
     }
@@ -40,7 +42,34 @@ async fn a_version_stays_whole() {
     for path in paths {
         deleted.extend((admin.get(&format!("/files/{path}")).await.status != 200).then_some(path));
     }
-    assert_eq!(deleted, ["app/510/notes.txt", "app/510/linux/app", "app/510/macos/app"]);
+    assert_eq!(
+        deleted,
+        ["app/510/notes.txt", "app/510/linux/app", "app/510/macos/app", "fw/pump/1.0/image"]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_forced_prune_spares_what_is_kept_around_or_inside() {
+    let calendar = Calendar::start(Setup::nodes(1)).await;
+    let (cluster, admin) = (&calendar.cluster, calendar.cluster.admin());
+    let mut paths = Vec::new();
+    for version in ["1.0-rc1", "1.0-rc2", "1.0-rc3"] {
+        paths.extend(["notes.txt", "sdk/2.0-rc1/sdk"].map(|it| format!("cli/{version}/{it}")));
+    }
+    for path in &paths {
+        upload(&admin, path).await;
+    }
+    for kept in ["file:cli 1.0-rc1", "file:cli/1.0-rc2/sdk 2.0-rc1"] {
+        cluster.cli(&format!("package keep {kept} --reason secret")).succeeds().await;
+    }
+
+    let plan = admin.get("/api/v1/package/prune-plan?id=file:cli").await.expect_ok("a plan").text();
+    assert_eq!(plan.matches("secret").count(), 1, "a nested package can be hidden: {plan}");
+    cluster.cli("package prune file:* --keep 0 --force").succeeds().await;
+    for path in paths {
+        let is_there = admin.get(&format!("/files/{path}")).await.status == 200;
+        assert_eq!(is_there, !path.contains("rc3"), "{path}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,6 +4,7 @@ mod crates;
 mod list;
 mod range;
 mod rating;
+mod refusal;
 mod report;
 mod twins;
 mod update;
@@ -217,6 +218,9 @@ impl PublicAdvisory {
 
     /// Returns the address of the full report.
     pub fn url(&self) -> String {
+        if self.is_refusal() {
+            return String::new();
+        }
         format!("https://osv.dev/vulnerability/{}", self.id)
     }
 }

@@ -100,4 +100,12 @@ mod tests {
         let passes = |name| seems_complete(name, io::empty(), 0, Some(0), false).unwrap();
         assert!(passes("by-hash/SHA256/e3b0") && !passes("a.deb"));
     }
+
+    #[test]
+    fn text_cannot_replace_an_archive_or_a_descriptor() {
+        for name in ["a.jar", "a.pom", "a.module", "a.tar.gz"] {
+            assert!(is_unexpected_page(name, b"This repository has moved", false), "{name}");
+        }
+        assert!(!is_unexpected_page("a.jar", b"#!/bin/sh\nexec java -jar $0", false));
+    }
 }

@@ -19,8 +19,6 @@ pub struct Finding {
     /// The lowest later version that it does not affect.
     pub fix: Option<AdvisoryVersion>,
     pub fold: Option<Fold>,
-    /// True if the advisory stands for a refusal by a mirror.
-    pub is_refusal: bool,
 }
 
 /// Why a finding fails an audit only on request.
@@ -106,7 +104,7 @@ impl Finding {
             _ if advisory.is_unimportant => Some(Fold::Unimportant),
             _ => (is_of_system && fix.is_none()).then_some(Fold::NoFix),
         };
-        Finding { advisory: advisory.clone(), fix, fold, is_refusal: false }
+        Finding { advisory: advisory.clone(), fix, fold }
     }
 
     pub fn is_malware(&self) -> bool {
@@ -115,12 +113,7 @@ impl Finding {
 
     /// Only administrators can dismiss an attack, and each team must hear of it.
     pub fn is_attack(&self) -> bool {
-        self.is_malware() || self.is_refusal
-    }
-
-    /// A refusal has no report.
-    pub(super) fn url(&self) -> String {
-        if self.is_refusal { String::new() } else { self.advisory.url() }
+        self.is_malware() || self.advisory.is_refusal()
     }
 
     pub(super) fn to_api(&self, package: &AuditedPackage) -> api::Finding {
@@ -140,7 +133,7 @@ impl Finding {
             malware: self.is_malware(),
             informational: advisory.informational().map(str::to_owned),
             summary: advisory.summary.clone(),
-            url: self.url(),
+            url: advisory.url(),
             fixed_in: self.fix.as_ref().map(AdvisoryVersion::fix_version),
             fix_bound: self.fix.as_ref().and_then(AdvisoryVersion::fix_bound),
             folded: folded.map(str::to_owned),

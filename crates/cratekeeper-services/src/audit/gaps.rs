@@ -93,9 +93,9 @@ impl Gap {
         unchecked: impl Iterator<Item = bool>,
     ) -> Vec<Gap> {
         let mut gaps = Vec::new();
-        // The worker's crates are those of other programs.
-        let is_explained = origin != Some(SbomOrigin::Worker) && list.has_crates();
-        if let Some(paths) = list.programs().filter(|it| !it.is_empty() && !is_explained) {
+        if let Some(paths) =
+            list.programs().filter(|it| !it.is_empty() && !list.explains_programs())
+        {
             gaps.push(Gap::RustPrograms(some_of(paths, PROGRAMS_NAMED_MAX)));
         } else if list.packages() == 0 {
             // A `Cargo.lock` with only the project shows that there are no dependencies.

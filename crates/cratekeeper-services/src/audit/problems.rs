@@ -24,7 +24,7 @@ use crate::app::App;
 use crate::audit::expected::ExpectedNames;
 use crate::audit::findings::{Finding, advisories_of};
 use crate::audit::gaps::Gap;
-use crate::audit::refusals::refusal_of;
+use crate::audit::refusals::refusal_of_crates;
 use crate::audit::verdict::{Concern, Dependencies, hash};
 use crate::releases::needs::needs_of;
 
@@ -148,10 +148,7 @@ impl<'a> Examiner<'a> {
             let (registry, name) = (dependency.registry.clone(), dependency.crate_name());
             let key = (Format::Crate, registry, name.to_owned(), dependency.req.clone());
             if !self.decided.contains_key(&key) {
-                let mut concern = self.problem_of(dependency)?.map(|it| self.concern(&key, it));
-                if let Some(other) = concern.as_mut().filter(|it| !it.problem.is_malware()) {
-                    other.findings.extend(self.refusal_of_all(dependency)?.map(Arc::new));
-                }
+                let concern = self.concern_about(&key, dependency)?;
                 self.decided.insert(key.clone(), concern.map(Arc::new));
             }
             // A crate can be needed for several targets.
@@ -249,19 +246,30 @@ impl<'a> Examiner<'a> {
         Concern { problem, component, findings }
     }
 
-    /// Returns a finding if the mirror refuses all versions that match a dependency as attacks.
-    fn refusal_of_all(&self, dependency: &Dependency) -> Result<Option<Finding>, ReadError> {
-        let Some(source @ StreamId::Upstream(_)) = source_of(self.app, dependency) else {
-            return Ok(None);
+    /// Adds a finding if the mirror refuses all versions that match as attacks, unless an advisory about malware explains that.
+    fn concern_about(
+        &self,
+        key: &Requirement,
+        dependency: &Dependency,
+    ) -> Result<Option<Concern>, ReadError> {
+        let problem = self.problem_of(dependency)?;
+        let refusal = match &source_of(self.app, dependency) {
+            Some(source @ StreamId::Upstream(krate))
+                if !problem.as_ref().is_some_and(Problem::is_malware) =>
+            {
+                refusal_of_crates(self.app, krate, &self.choices(source)?.matching(dependency))?
+            }
+            _ => None,
         };
-        let (choices, mut newest) = (self.choices(&source)?, None);
-        for version in choices.matching(dependency) {
-            let component =
-                Component::of(Format::Crate, dependency.crate_name(), &version.to_string());
-            let Some(refusal) = refusal_of(self.app, &component)? else { return Ok(None) };
-            newest.get_or_insert(refusal);
-        }
-        Ok(newest)
+        let Some((rule, finding)) = refusal else {
+            return Ok(problem.map(|it| self.concern(key, it)));
+        };
+
+        let problem =
+            problem.unwrap_or_else(|| Problem::new(Some(dependency), Fault::Refused { rule }));
+        let mut concern = self.concern(key, problem);
+        concern.findings.push(Arc::new(finding));
+        Ok(Some(concern))
     }
 
     fn problem_of(&self, dependency: &Dependency) -> Result<Option<Problem>, ReadError> {

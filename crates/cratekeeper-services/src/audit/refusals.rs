@@ -4,17 +4,11 @@ use std::sync::Arc;
 
 use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{
-    AdvisoryKind, CRATES_IO, Checksum, Format, PublicAdvisory, Rule, Severity, StreamId,
-    UpstreamCrateId, Version,
-};
+use cratekeeper_domain::{CRATES_IO, Format, PublicAdvisory, StreamId, UpstreamCrateId, Version};
 use cratekeeper_formats::sbom::Component;
 
 use super::findings::Finding;
 use crate::app::App;
-
-/// Number of the digits in the ID of such a finding.
-const ID_DIGITS: usize = 10;
 
 /// What upstreams have removed of each crate, after the position of its stream. Only its events show that.
 pub(super) struct RemovedVersions(SizedCache<UpstreamCrateId, (u64, Arc<[Version]>)>);
@@ -26,26 +20,46 @@ impl Default for RemovedVersions {
 }
 
 /// Returns the finding if a mirror refuses a public component, because an administrator has denied it, or its upstream has removed it.
-pub(super) fn refusal_of(app: &App, component: &Component) -> Result<Option<Finding>, ReadError> {
-    let Some(format) = component.format().filter(|_| !component.version.is_empty()) else {
+pub fn refusal_of(app: &App, component: &Component) -> Result<Option<Finding>, ReadError> {
+    let (cluster, name, version) = (&app.cluster, &component.name, component.version.as_str());
+    let Some(format) = component.format().filter(|_| !version.is_empty()) else {
         return Ok(None);
     };
-    let (cluster, name, text) = (&app.cluster, &component.name, component.version.as_str());
-    let (policy, now_ms) = (cluster.policy()?, cluster.time_ms());
-
-    let mut rule = None;
-    if let (Format::Crate, Ok(version)) = (format, Version::parse(text)) {
-        if let Some(krate) =
-            app.mirrors.of(CRATES_IO).and_then(|it| it.krate(&name.to_ascii_lowercase()))
-        {
-            let is_removed = removed_versions(app, &krate)?.contains(&version);
-            rule = policy.about(&krate).refusing_as_attack(&version, is_removed, now_ms);
-        }
-    } else if let Some((_, id)) = app.mirrors.public_id(format, name) {
-        let is_removed = cluster.is_public_version_removed(&id, text)?;
-        rule = policy.about_public(&id, []).refusing_as_attack(text, is_removed, now_ms);
+    if format == Format::Crate {
+        let krate = app.mirrors.of(CRATES_IO).and_then(|it| it.krate(&name.to_ascii_lowercase()));
+        let (Some(krate), Ok(version)) = (krate, Version::parse(version)) else { return Ok(None) };
+        return Ok(refusal_of_crates(app, &krate, &[version])?.map(|(_, finding)| finding));
     }
-    Ok(rule.map(|it| finding(format, component, it)))
+
+    let Some((_, id)) = app.mirrors.public_id(format, name) else { return Ok(None) };
+    let (policy, is_removed) =
+        (cluster.policy()?, cluster.is_public_version_removed(&id, version)?);
+    let rule =
+        policy.about_public(&id, []).refusing_as_attack(version, is_removed, cluster.time_ms());
+    Ok(rule.map(|it| finding(PublicAdvisory::of_refusal(format, id.name(), version, it))))
+}
+
+/// Returns the name of the rule and the finding for the first of these versions, if the mirror refuses all of them.
+pub(super) fn refusal_of_crates(
+    app: &App,
+    krate: &UpstreamCrateId,
+    versions: &[Version],
+) -> Result<Option<(String, Finding)>, ReadError> {
+    let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
+    let (rules, removed) = (policy.about(krate), removed_versions(app, krate)?);
+    let refusing = |it: &Version| rules.refusing_as_attack(it, removed.contains(it), now_ms);
+
+    let first = versions.first().filter(|_| versions[1..].iter().all(|it| refusing(it).is_some()));
+    Ok(first.and_then(|version| {
+        let rule = refusing(version)?;
+        let advisory = PublicAdvisory::of_refusal(
+            Format::Crate,
+            krate.lower_name(),
+            &version.to_string(),
+            rule,
+        );
+        Some((rule.name.clone(), finding(advisory)))
+    }))
 }
 
 fn removed_versions(app: &App, krate: &UpstreamCrateId) -> Result<Arc<[Version]>, ReadError> {
@@ -62,26 +76,6 @@ fn removed_versions(app: &App, krate: &UpstreamCrateId) -> Result<Arc<[Version]>
     Ok(removed)
 }
 
-fn finding(format: Format, component: &Component, rule: &Rule) -> Finding {
-    // Not every reader may see the reason of a denial.
-    let (prefix, summary) = match rule.is_about_removals() {
-        true => ("REMOVED", "its registry has removed it, which usually means malware"),
-        false => ("DENIED", "an administrator has denied it"),
-    };
-    // Dismissals and reports store the ID, so it may never change.
-    let hash =
-        Checksum::of([&*component.kind, &component.name, &component.version].join(" ").as_bytes());
-    let advisory = PublicAdvisory {
-        ecosystem: format.into(),
-        id: format!("{prefix}-{}", &hash.to_string()[..ID_DIGITS]),
-        changed_s: 0,
-        aliases: Vec::new(),
-        kind: AdvisoryKind::Vulnerable,
-        severity: Some(Severity::Critical),
-        is_unimportant: false,
-        summary: summary.to_owned(),
-        weaknesses: Vec::new(),
-        ranges: Vec::new(),
-    };
-    Finding { advisory, fix: None, fold: None, is_refusal: true }
+fn finding(advisory: PublicAdvisory) -> Finding {
+    Finding { advisory, fix: None, fold: None }
 }

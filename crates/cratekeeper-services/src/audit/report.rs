@@ -186,7 +186,7 @@ impl Rows<'_> {
                 (&it.package.kind, &it.package.name) == (&package.kind, &package.name)
             }));
         let mut new = Vec::from_iter(concern.findings.iter().map(|it| Finding::clone(it)));
-        new.retain(|finding| listed.iter().all(|it| it.url != finding.url()));
+        new.retain(|finding| listed.iter().all(|it| it.url != finding.advisory.url()));
 
         self.report.packages +=
             u64::from(!new.is_empty() && list.components().all(|it| it.name != package.name));

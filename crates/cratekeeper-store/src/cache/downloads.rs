@@ -37,8 +37,8 @@ impl Store {
         Box::pin(self.read_for_client(file, range, Presence::Required))
     }
 
-    /// Like [`Store::read_cached`], but does not verify the rest of a layer without a copy. containerd requests each chunk as such a rest,
-    /// and image clients verify digests.
+    /// Like [`Store::read_cached`], but verifies the rest of a layer without a copy only if it was requested before. containerd requests
+    /// each chunk as such a rest, and image clients verify digests.
     pub async fn read_layer(
         &self,
         file: StoredFile,
@@ -48,7 +48,8 @@ impl Store {
             (Some(rest), Some(object))
                 if rest.start > 0
                     && Some(rest.end) == file.bytes()
-                    && self.cached_bytes(file).is_none() =>
+                    && self.cached_bytes(file).is_none()
+                    && self.proven().scans.may_skip(file.checksum, rest.start) =>
             {
                 self.read_object(&object, rest, None).await
             }

@@ -31,20 +31,34 @@ static SCAN_TURNS: Semaphore = Semaphore::const_new(64);
 /// Returns the fingerprints, and when it has ended.
 type Scan = Shared<BoxFuture<'static, Result<(Arc<[Fingerprint]>, Instant), Arc<StoreError>>>>;
 
-/// Running and finished scans.
 #[derive(Debug, Clone)]
-pub(crate) struct Scans(Arc<SizedCache<Checksum, (StoredFile, Scan)>>);
+pub(crate) struct Scans {
+    /// Running and finished ones.
+    by_file: Arc<SizedCache<Checksum, (StoredFile, Scan)>>,
+    /// The layers whose rest was sent without a scan, with the start of that rest.
+    skipped: Arc<SizedCache<(Checksum, u64), ()>>,
+}
 
 impl Default for Scans {
     fn default() -> Scans {
-        Scans(Arc::new(SizedCache::new(memory::RANGE_SCANS)))
+        Scans {
+            by_file: Arc::new(SizedCache::new(memory::RANGE_SCANS)),
+            skipped: Arc::new(SizedCache::new(memory::SKIPPED_SCANS)),
+        }
     }
 }
 
 impl Scans {
+    /// Returns true only for the first request of this rest. A client that has received a corrupt layer repeats its requests.
+    pub(super) fn may_skip(&self, checksum: Checksum, start: u64) -> bool {
+        let is_first = self.skipped.get(&(checksum, start)).is_none();
+        self.skipped.insert((checksum, start), (), 0);
+        is_first
+    }
+
     /// Returns the scan of the file, and starts one if necessary.
     fn join(&self, origin: &Origin, bytes: u64) -> Scan {
-        let mut scans = self.0.lock();
+        let mut scans = self.by_file.lock();
         // Another object with the same checksum may be corrupt, although this one is intact.
         if let Some((file, known)) = scans.get(&origin.file.checksum)
             && known.peek().map_or(file == origin.file, Result::is_ok)
@@ -63,7 +77,7 @@ impl Scans {
 impl Store {
     /// Makes the next range without a copy verify the whole file again, unless that has just happened.
     pub fn forget_scan(&self, checksum: &Checksum) {
-        let mut scans = self.proven().scans.0.lock();
+        let mut scans = self.proven().scans.by_file.lock();
         let is_old = |scan: Scan| matches!(scan.peek(), Some(Ok((_, ended))) if ended.elapsed() > TRUSTED_FOR);
         if scans.get(checksum).is_some_and(|(_, scan)| is_old(scan)) {
             scans.remove(checksum);

@@ -149,13 +149,13 @@ impl Choices {
         newest_first.find(|version| requirement.matches(version.semver()))
     }
 
-    /// Returns the newest versions that match a dependency, with or without a fault.
-    pub fn matching(&self, dependency: &Dependency) -> impl Iterator<Item = &Version> {
-        let requirement = VersionReq::parse(&dependency.req).ok();
+    /// Returns the versions that match a dependency, the newest first. If none is known, samples stand for them.
+    pub fn matching(&self, dependency: &Dependency) -> Vec<Version> {
+        let Ok(requirement) = VersionReq::parse(&dependency.req) else { return Vec::new() };
         let newest_first = self.versions.iter().map(|choice| &choice.version).rev();
-        newest_first.filter(move |version| {
-            requirement.as_ref().is_some_and(|it| it.matches(version.semver()))
-        })
+        let known =
+            Vec::from_iter(newest_first.filter(|it| requirement.matches(it.semver())).cloned());
+        if known.is_empty() { sample_versions(&requirement) } else { known }
     }
 
     /// Returns the problem of one version, unless it is only yanked or removed.
@@ -178,24 +178,12 @@ impl Choices {
         self.versions.iter().any(|it| it.version == *version)
     }
 
-    /// Returns the first match and some later ones if the versions are unknown, because a range of OSV can end without a fix.
+    /// Returns several matches if the versions are unknown, because a range of OSV can end without a fix.
     fn samples(&self, requirement: &VersionReq) -> Vec<Choice> {
         if self.unrecorded.is_empty() {
             return Vec::new();
         }
-        let first = first_match(requirement);
-        let semver::Version { major, minor, patch, .. } = *first.semver();
-        let high = u64::from(u32::MAX);
-        let later = [
-            (major, minor, patch.saturating_add(1)),
-            (major, minor, high),
-            (major, high, 0),
-            (high, 0, 0),
-        ];
-        let parsed =
-            later.iter().flat_map(|it| Version::parse(&format!("{}.{}.{}", it.0, it.1, it.2)));
-        let matching = parsed.filter(|version| requirement.matches(version.semver()));
-        [first].into_iter().chain(matching).map(|it| self.unrecorded_choice(it)).collect()
+        sample_versions(requirement).into_iter().map(|it| self.unrecorded_choice(it)).collect()
     }
 
     fn unrecorded_choice(&self, version: Version) -> Choice {
@@ -292,6 +280,22 @@ impl<'a> Judge<'a> {
         fixes.dedup();
         fixes
     }
+}
+
+/// Returns the first version that matches, and some later ones.
+fn sample_versions(requirement: &VersionReq) -> Vec<Version> {
+    let first = first_match(requirement);
+    let semver::Version { major, minor, patch, .. } = *first.semver();
+    let high = u64::from(u32::MAX);
+    let later = [
+        (major, minor, patch.saturating_add(1)),
+        (major, minor, high),
+        (major, high, 0),
+        (high, 0, 0),
+    ];
+    let parsed = later.iter().flat_map(|it| Version::parse(&format!("{}.{}.{}", it.0, it.1, it.2)));
+    let matching = parsed.filter(|version| requirement.matches(version.semver()));
+    [first].into_iter().chain(matching).collect()
 }
 
 /// What is known about a version that is not recorded.

@@ -30,7 +30,7 @@ const PROGRAM: &str =
 struct ListFacts {
     gaps: Vec<Gap>,
     names_system: bool,
-    has_crates: bool,
+    explains_programs: bool,
     knows_programs: bool,
     is_partial: bool,
 }
@@ -40,7 +40,7 @@ impl ListFacts {
         ListFacts {
             gaps: Gap::in_list(list, Some(origin)),
             names_system: !list.systems().is_empty(),
-            has_crates: list.has_crates(),
+            explains_programs: list.explains_programs(),
             knows_programs: list.programs().is_some(),
             is_partial: list.is_partial(),
         }
@@ -95,7 +95,7 @@ pub(super) async fn contents(
             read.insert((object.checksum, origin), facts.clone());
             *(if origin == SbomOrigin::Worker { &mut worker } else { &mut publisher }) = facts;
         }
-        worker.gaps.retain(|gap| !(publisher.has_crates && gap.needs_only_crates()));
+        worker.gaps.retain(|gap| !(publisher.explains_programs && gap.needs_only_crates()));
         contents.is_partial |= publisher.is_partial && sboms.worker.is_none();
 
         let is_awaited = worker_runs == Some(true);

@@ -9,9 +9,10 @@ use cratekeeper_domain::{Format, Pattern, RetentionRule, VersionSelection};
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention::{PruneRequest, prune_plan};
 use http::Uri;
+use tokio::time::timeout;
 
 use crate::error::ApiError;
-use crate::limits::PRUNED_RELEASES_MAX;
+use crate::limits::{PRUNE_PLAN_TIME_MAX, PRUNED_RELEASES_MAX};
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::lookup::catch_up;
 use crate::request::query::{flag, number, parameter, parameters};
@@ -26,7 +27,7 @@ use crate::request::read_blocking::{not_prepared, read_blocking};
         ("id" = String, Query, description = "ID of an image or a file package, or a prefix with `*`."),
         ("tag" = Option<String>, Query, description = "Remove only images with such tags, as in `git-*`. Can be repeated. Default: all tags."),
         ("untagged" = Option<bool>, Query, description = "If true, also remove images without a tag."),
-        ("keep" = Option<u16>, Query, description = "Number of the newest releases that stay in each package. Default: 0."),
+        ("keep" = Option<u32>, Query, description = "Number of the newest releases that stay in each package. Default: 0."),
         ("unused_days" = Option<u16>, Query, description = "Keep what was used within this many days."),
         ("force" = Option<bool>, Query, description = "If true, also remove what retention rules spare, unless an owner keeps it."),
     ),
@@ -69,9 +70,11 @@ pub(crate) async fn show(
         releases_max: PRUNED_RELEASES_MAX,
     };
 
-    let planned = prune_plan(&app, request).await;
-    let plan =
-        planned.map_err(|it| ApiError::disturbed("cannot plan the removals; try again", it))?;
+    let planned = timeout(PRUNE_PLAN_TIME_MAX, prune_plan(&app, request)).await;
+    let plan = planned.unwrap_or_else(|late| Err(late.into())).map_err(|fault| {
+        let sentence = "cannot find out what must stay. Try again, or see the log of the node";
+        ApiError::disturbed(sentence, fault)
+    })?;
     plan.map(Json).ok_or_else(|| {
         ApiError::invalid(format!(
             "the packages have more than {PRUNED_RELEASES_MAX} releases; use a longer prefix, or a retention rule"
@@ -80,9 +83,8 @@ pub(crate) async fn show(
 }
 
 fn rule(pattern: &Pattern, query: Option<&str>) -> Result<RetentionRule, ApiError> {
-    let limited = |key| {
-        Ok::<_, ApiError>(number(query, key)?.map_or(0, |it| u16::try_from(it).unwrap_or(u16::MAX)))
-    };
+    let keep = number(query, "keep")?.map_or(0, |it| u32::try_from(it).unwrap_or(u32::MAX));
+    let days = number(query, "unused_days")?.map_or(0, |it| u16::try_from(it).unwrap_or(u16::MAX));
     let (tags, untagged) = (Vec::from_iter(parameters(query, "tag")), flag(query, "untagged"));
     let is_image = pattern.format() == Format::Image;
     Ok(RetentionRule {
@@ -91,8 +93,8 @@ fn rule(pattern: &Pattern, query: Option<&str>) -> Result<RetentionRule, ApiErro
         versions: if is_image { VersionSelection::All } else { VersionSelection::Prereleases },
         tags: if tags.is_empty() { vec!["*".to_owned()] } else { tags },
         untagged,
-        keep: limited("keep")?.into(),
+        keep,
         // A push of an image for several platforms begins with manifests that have no tag.
-        unused_days: limited("unused_days")?.max(untagged.into()).into(),
+        unused_days: days.max(untagged.into()).into(),
     })
 }

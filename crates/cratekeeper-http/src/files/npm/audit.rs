@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, post};
 use cratekeeper_base::BlockingPool;
 use cratekeeper_domain::limits::AUDIT_BYTES_MAX;
-use cratekeeper_domain::{Format, PackageId, Visibility};
+use cratekeeper_domain::{Format, PackageId, PublicAdvisory, Visibility};
 use cratekeeper_formats::npm;
 use cratekeeper_formats::npm::audit::{Audit, Findings, Shape};
 use cratekeeper_formats::sbom::Component;
@@ -16,6 +16,7 @@ use cratekeeper_mirror::public::owner::{deciding_id, is_public};
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::gaps::Gap;
 use cratekeeper_services::audit::own::is_own;
+use cratekeeper_services::audit::refusals::refusal_of;
 use http::header::CONTENT_TYPE;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
@@ -26,6 +27,9 @@ use crate::limits::{AUDITS_BYTES_MAX, AUDITS_MAX};
 use crate::request::body::IncomingBody;
 use crate::request::downloader::{note_audit, note_locked};
 use crate::request::lookup::public_packages::seems_public;
+
+/// Maximum number of refused versions of one package in an answer. Each is compared with all versions.
+const REFUSALS_MAX: usize = 20;
 
 static AUDITS: BlockingPool = BlockingPool::new(AUDITS_MAX);
 static RECEIVED_BYTES: Semaphore = Semaphore::const_new(AUDITS_BYTES_MAX);
@@ -121,8 +125,7 @@ fn answer(
     let mut findings = Findings::new(audit);
     for (name, versions) in &audit.packages {
         let named = versions.iter().map(String::as_str);
-        let (advisories, mut own) =
-            (app.mirrors.osv.about_name(Format::Npm, name), BTreeSet::new());
+        let (advisories, mut own) = (advisories_about(app, name, named.clone())?, BTreeSet::new());
         // An invalid name cannot be ours, and a hidden package must change no answer.
         if let Ok(lower_case) = npm::id(&name.to_ascii_lowercase())
             && let id = deciding_id(&app.cluster, name, &lower_case)?
@@ -145,4 +148,22 @@ fn answer(
         }
     }
     Ok(findings.render())
+}
+
+/// Includes the mirror's refusals of these versions, unless a report about malware explains them.
+fn advisories_about<'a>(
+    app: &App,
+    name: &str,
+    versions: impl Iterator<Item = &'a str>,
+) -> Result<Vec<PublicAdvisory>, ApiError> {
+    let reported = app.mirrors.osv.about_name(Format::Npm, name);
+    let mut refusals = Vec::new();
+    for version in versions {
+        let is_malware = reported.iter().any(|it| it.is_malware() && it.affects(version));
+        if !is_malware && refusals.len() < REFUSALS_MAX {
+            let refusal = refusal_of(app, &Component::of(Format::Npm, name, version))?;
+            refusals.extend(refusal.map(|it| it.advisory));
+        }
+    }
+    Ok([reported, refusals].concat())
 }

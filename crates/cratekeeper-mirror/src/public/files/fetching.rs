@@ -160,6 +160,9 @@ impl PublicMirror {
             received = receive().await?;
         }
         if !is_right(&received) && !self.is_corrected(wanted, &received).await {
+            if wanted.known.is_none() && listed.integrity.is_none() {
+                return Err(self.not_the_file(&what));
+            }
             return Err(self.mismatch(wanted, &what, &version).await);
         }
         let declared = match wanted.id.format() {

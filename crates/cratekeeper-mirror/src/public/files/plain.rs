@@ -170,11 +170,15 @@ impl PublicMirror {
         if checking.await.is_ok_and(|it| matches!(it, Ok(true))) {
             return Ok(());
         }
+        Err(self.not_the_file(path))
+    }
 
+    /// Reports that an answer without a checksum cannot be the file.
+    pub(super) fn not_the_file(&self, what: &str) -> MirrorFailure {
         let reason =
             "the upstream sent an incomplete file, or a web page or a message in its place";
-        tracing::warn!(upstream = %self.name, subject = path, error = reason, "a request to an upstream failed");
-        self.measures.note_unusable(path, reason);
-        Err(MirrorFailure::unusable(path, &self.name))
+        tracing::warn!(upstream = %self.name, subject = what, error = reason, "a request to an upstream failed");
+        self.measures.note_unusable(what, reason);
+        MirrorFailure::unusable(what, &self.name)
     }
 }

@@ -7,6 +7,7 @@ use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::format::plain::{date_of_version, file_name};
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Checksum, PublicId};
+use cratekeeper_upstream::Validators;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -17,9 +18,13 @@ use crate::public::PublicMirror;
 /// Maximum numbers of the checks that run at the same time, and of the replaced files that a node remembers.
 const CHECKS_MAX: usize = 4;
 const REPLACED_MAX: usize = 100;
+/// Usual size of an ETag and a date.
+const VALIDATORS_BYTES: usize = 80;
 
 pub(super) struct Revalidations {
     due_ms: SizedCache<PublicId, u64>,
+    /// What the upstream has sent with the content that was compared last.
+    compared: SizedCache<PublicId, Validators>,
     turns: Arc<Semaphore>,
     /// With the checksum of what clients still get.
     replaced: Mutex<BTreeMap<PublicId, Checksum>>,
@@ -29,6 +34,7 @@ impl Default for Revalidations {
     fn default() -> Revalidations {
         Revalidations {
             due_ms: SizedCache::new(memory::REVALIDATIONS),
+            compared: SizedCache::new(memory::REVALIDATIONS),
             turns: Arc::new(Semaphore::new(CHECKS_MAX)),
             replaced: Mutex::default(),
         }
@@ -62,7 +68,7 @@ impl PublicMirror {
         replaced.keys().map(|id| id.name().to_owned()).collect()
     }
 
-    /// Returns `None` if there is no answer. Clients still get the file, and a later day tries again.
+    /// Returns `None` if there is nothing new, or no answer. A later day tries again.
     async fn compare_fixed(&self, id: &PublicId, now_ms: u64) -> Option<()> {
         let (state, path) = (&self.files.revalidations, id.name());
         let known = self.files.cluster.public_file(id, file_name(path)).ok()??;
@@ -74,12 +80,20 @@ impl PublicMirror {
         let asking =
             self.measures.request(What::Tarball, path, self.upstream.fixed_file_head(path));
         let head = asking.await.ok()??;
+        let validators = Validators::of(&head.headers);
+        if validators != Validators::default()
+            && state.compared.get(id).as_ref() == Some(&validators)
+        {
+            return None;
+        }
+
         // Servers of one upstream can have different dates for the same content.
         let is_same = (head.modified_ms.is_some()
             && head.modified_ms == date_of_version(&known.version)
             && head.bytes.is_none_or(|it| it == 0 || it == known.bytes))
             || self.receive_fixed(id, &GrowingFile::unread()).await.ok()?.checksum
                 == known.checksum;
+        state.compared.insert(id.clone(), validators, path.len() + VALIDATORS_BYTES);
 
         let mut replaced = state.replaced.lock();
         if is_same {

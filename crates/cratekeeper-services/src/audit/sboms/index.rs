@@ -59,7 +59,7 @@ pub(super) struct IndexedList {
     pub(super) sections: Vec<Section>,
     pub(super) names_system: bool,
     pub(super) has_guesses: bool,
-    pub(super) has_crates: bool,
+    pub(super) explains_programs: bool,
     pub(super) is_partial: bool,
     local_crates: Box<[NameHash]>,
 }
@@ -217,7 +217,7 @@ impl Index {
             row: Row::new(numbers),
             sections: Vec::from_iter(sections),
             has_guesses: list.components().any(Component::is_guess),
-            has_crates: list.has_crates(),
+            explains_programs: list.explains_programs(),
             is_partial: list.is_partial(),
             names_system: !list.systems().is_empty(),
             local_crates: list.local_crates().iter().map(|it| NameHash::new(&it.name)).collect(),

@@ -22,6 +22,7 @@ use crate::audit::verdict::verdict;
 const PACKAGES_MAX: usize = 1_000;
 const DETAILS_MAX: usize = 3;
 const OUTDATED: &str = "This node has not compared the newest releases, lists or advisories yet. Ask again in a moment.";
+const PARTIAL: &str = "Its SBOM may lack indirect dependencies. That fails no gate.";
 const NO_DOWNLOADS: &str = "This node has not read the newest downloads, so more releases can be in use. Ask again in a moment.";
 
 /// The sums are about the packages that `owners` and `format` select. The other filters only leave out rows.
@@ -114,7 +115,7 @@ impl Verdicts {
 
             let problems = self.problems(&package.id)?;
             row.problems = problems.len();
-            let unchecked = row.releases.unchecked + row.releases.unchecked_dismissed;
+            let unchecked = row.gaps.len() + row.releases.unchecked_dismissed;
             let worst = ranks.iter().max().copied();
             let has_kind = |kind: &str| match kind {
                 "vulnerable" if ranks.iter().any(|(is_malware, _)| !is_malware) => true,
@@ -200,15 +201,17 @@ fn summarize<'a>(
 
 fn add_gaps(row: &mut PackageOverview, package: &SurveyedPackage, dismissals: &Dismissals) {
     for release in &package.releases {
-        let Some(gap) = &release.gap else { continue };
+        let Some(gap) = release.gap.as_deref().or(release.is_partial.then_some(PARTIAL)) else {
+            continue;
+        };
         if dismissals.covering_gaps().is_some() {
             row.releases.unchecked_dismissed += 1;
             continue;
         }
 
-        row.releases.unchecked += 1;
-        if row.gaps.len() < DETAILS_MAX && row.gaps.iter().all(|known| known.message != *gap) {
-            row.gaps.push(OverviewGap { message: gap.clone(), release: release.name.clone() });
+        row.releases.unchecked += usize::from(release.gap.is_some());
+        if row.gaps.len() < DETAILS_MAX && row.gaps.iter().all(|known| known.message != gap) {
+            row.gaps.push(OverviewGap { message: gap.to_owned(), release: release.name.clone() });
         }
     }
 }

@@ -133,8 +133,9 @@ impl Usage {
             let mut names_system = false;
             let uploaded =
                 sboms.publisher.as_ref().map(|it| (it.list.checksum, SbomOrigin::Publisher));
-            let has_crates =
-                uploaded.and_then(|key| index.lists.get(&key)).is_some_and(|it| it.has_crates);
+            let explains_programs = uploaded
+                .and_then(|key| index.lists.get(&key))
+                .is_some_and(|it| it.explains_programs);
             for (origin, stored) in sboms.lists() {
                 let Some(list) = index.lists.get(&(stored.list.checksum, origin)) else {
                     gap = gap.or_else(|| Some(UNREAD.to_owned()));
@@ -142,7 +143,7 @@ impl Usage {
                 };
                 names_system |= list.names_system;
                 let mut open =
-                    list.gaps.iter().filter(|it| !(has_crates && it.needs_only_crates()));
+                    list.gaps.iter().filter(|it| !(explains_programs && it.needs_only_crates()));
                 gap = gap.or_else(|| open.next().map(Gap::to_string));
                 lists.push(list);
             }

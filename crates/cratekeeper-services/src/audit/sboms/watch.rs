@@ -288,10 +288,13 @@ impl<'a> NewFinding<'a> {
             None => "unrated",
         };
         let component = self.component;
+        let mut words = vec![&*component.kind, component.advisory_name()];
+        // No report says which version a refusal is about.
+        words.extend(self.finding.advisory.is_refusal().then_some(component.version.as_str()));
         ReportSubject {
             advisory: self.advisory().to_owned(),
             severity: severity.to_owned(),
-            component: format!("{} {}", component.kind, component.advisory_name()),
+            component: words.join(" "),
             fixed_in: self.finding.fix.as_ref().map(AdvisoryVersion::fix_version),
         }
     }

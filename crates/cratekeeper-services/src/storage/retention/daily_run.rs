@@ -30,6 +30,7 @@ use super::inventory::Inventory;
 use super::restore::unhide_all;
 use super::survey::{Forecast, Proposal, Step, survey};
 use crate::app::App;
+use crate::releases::nested::packages_below;
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of plans for a package that keeps changing. It then waits for the next run.
@@ -198,7 +199,16 @@ impl<'a> DailyRun<'a> {
         if build_times::add(self.app, id, self.basis, &mut inventory.releases).await.is_err() {
             return Ok(Attempt::Postponed);
         }
-        let last_downloads = self.last_downloads(id).await?;
+        let mut last_downloads = self.last_downloads(id).await?;
+        for (folder, inner) in packages_below(&self.app.cluster, id)? {
+            if step.action == Action::Delete
+                && inventory.marks.contains_key(&folder)
+                && let Some(day) = self.last_downloads(&inner).await?.into_values().max()
+            {
+                let known = last_downloads.entry(folder).or_default();
+                *known = day.max(*known);
+            }
+        }
         for release in &mut inventory.releases {
             let late = last_downloads.get(&release.name).copied();
             release.downloaded_on = release.downloaded_on.max(late);

@@ -69,28 +69,40 @@ impl Protection {
         seen: Outlines,
         all: &mut Departures,
     ) {
+        if let Err(error) = self.try_postpone(app, format, seen, all).await {
+            let own = all.iter_mut().filter(|(id, _)| id.format() == format);
+            own.flat_map(|it| it.1).for_each(|it| it.day = NEVER);
+            let noun = format.noun();
+            self.problems.push(format!(
+                "No {noun} loses a version while dependencies are unknown: {error:#}. If a file is lost, repair the blob storage, or remove that version."
+            ));
+        }
+    }
+
+    /// Like [`Protection::postpone`], but fails if dependencies are unknown.
+    pub(super) async fn try_postpone(
+        &mut self,
+        app: &App,
+        format: Format,
+        seen: Outlines,
+        all: &mut Departures,
+    ) -> anyhow::Result<()> {
         let own = all.iter_mut().filter(|(id, it)| id.format() == format && !it.is_empty());
         let mut departures = Vec::from_iter(own);
         if format == Format::Image || departures.is_empty() {
-            return;
+            return Ok(());
         }
 
         let mut graph = Graph::with_capacity(departures.iter().map(|it| it.1.len()).sum());
         for (id, versions) in &departures {
             graph.add_departures(id, versions);
         }
-        if let Err(error) = add_needs(app, format, &mut graph, seen, None).await {
-            departures.into_iter().flat_map(|it| it.1).for_each(|it| it.day = NEVER);
-            let noun = format.noun();
-            self.problems.push(format!(
-                "No {noun} loses a version while dependencies are unknown: {error:#}. If a file is lost, repair the blob storage, or remove that version."
-            ));
-            return;
-        }
+        add_needs(app, format, &mut graph, seen, None).await?;
 
         graph.postpone(&mut departures);
         self.problems.extend(graph.problems());
         self.graphs.insert(format, graph);
+        Ok(())
     }
 
     /// Returns whether a version must stay, although the pass may have planned to delete it.

@@ -80,7 +80,7 @@ impl Pruning<'_> {
                 return Ok(None);
             }
             if self.request.is_forced {
-                inventory.releases.iter_mut().for_each(drop_safeguards);
+                inventory.releases.iter_mut().for_each(|it| drop_safeguards(id.format(), it));
             } else {
                 build_times::add(self.app, id, &self.basis, &mut inventory.releases).await?;
             }
@@ -100,7 +100,8 @@ impl Pruning<'_> {
         }
 
         if let Some(format) = departures.keys().next().map(PackageId::format) {
-            Protection::new(0).postpone(self.app, format, outlines, &mut departures).await;
+            // A reason that names `--force` would be bad advice during an outage.
+            Protection::new(0).try_postpone(self.app, format, outlines, &mut departures).await?;
         }
         for (id, package) in self.request.packages.iter().zip(&mut packages) {
             self.spare_needed(package, &departures.remove(id).unwrap_or_default())?;
@@ -185,11 +186,11 @@ impl Pruning<'_> {
     }
 }
 
-fn drop_safeguards(release: &mut ReleaseFacts) {
+fn drop_safeguards(format: Format, release: &mut ReleaseFacts) {
     release.is_expendable = true;
     (release.pulled_on, release.pulled_alone_on, release.folder_of) = (None, None, None);
     // Only images lose tags. Other restores, and the uses of folders, still count.
-    if release.name.starts_with("sha256:") {
+    if format == Format::Image {
         release.restored_on = None;
     }
 }
