@@ -124,7 +124,7 @@ pub struct Finding {
     pub informational: Option<String>,
     /// One line from the report. It can be empty.
     pub summary: String,
-    /// Address of the full report.
+    /// Address of the full report. Empty for a refusal by a mirror.
     pub url: String,
     pub fixed_in: Option<String>,
     /// A bound such as `>0.7.19`, if the advisory names no version with the fix. `fixed_in` is then the next number, which may not exist.
@@ -142,8 +142,8 @@ pub struct Finding {
     Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema,
 )]
 pub struct AuditGap {
-    /// About lists: `no_list`, `foreign_list`, `worker_failed`, `empty_list`, `unreadable_list`, `unknown_distribution`, `unchecked_entries`. About advisories:
-    /// `not_read`, `no_source`, `outdated`, `no_advisories`, `end_of_life`.
+    /// About lists: `no_list`, `foreign_list`, `worker_failed`, `empty_list`, `unreadable_list`, `unknown_distribution`, `unchecked_entries`,
+    /// `unlisted_program`. About advisories: `not_read`, `no_source`, `outdated`, `no_advisories`, `end_of_life`.
     pub kind: String,
     /// What was not checked and why, in sentences.
     pub text: String,

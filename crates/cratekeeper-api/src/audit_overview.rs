@@ -33,8 +33,17 @@ pub struct ReleaseCounts {
     pub unchecked: usize,
     /// Like `unchecked`, but a dismissal covers their gaps. They do not count there.
     pub unchecked_dismissed: usize,
+    /// Other releases in use whose SBOM may lack indirect dependencies. They fail no gate.
+    #[serde(default)]
+    pub partial: usize,
     /// Releases that were not examined because they are not in use. They can still run somewhere.
     pub not_in_use: usize,
+}
+
+impl ReleaseCounts {
+    pub fn not_completely_checked(self) -> usize {
+        self.unchecked + self.unchecked_dismissed + self.partial
+    }
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]

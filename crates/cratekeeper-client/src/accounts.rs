@@ -119,7 +119,7 @@ async fn note_pipelines(login: &str, api: &Api, still_works: impl Fn(&Trust) -> 
 
     let describe = |trust: &Trust| {
         let remark = if is_own(&trust.login) {
-            ", and stops if it has `policy`, `docs` or `sbom`"
+            " within the new role, and stops if it has `policy`, `docs` or `sbom`"
         } else {
             ""
         };
@@ -128,7 +128,7 @@ async fn note_pipelines(login: &str, api: &Api, still_works: impl Fn(&Trust) -> 
     let lines: Vec<String> = created.filter(|it| still_works(it)).map(describe).collect();
     if !lines.is_empty() {
         note(format!(
-            "{login} has trusted these pipelines, which keep working. Remove personal ones with `cratekeeper trust remove ID`:\n{}",
+            "{login} has trusted these pipelines, which do not end with this change. Remove personal ones with `cratekeeper trust remove ID`:\n{}",
             lines.join("\n")
         ));
     }

@@ -263,6 +263,11 @@ async fn what_the_mirror_refuses_as_an_attack_is_a_finding() {
     }
     cluster.cli("policy deny crates-io/ghost@1.0.0 --reason malware").succeeds().await;
     assert_eq!(problems(&admin).await, ["fine clean", "pinned vulnerable"]);
+
+    let bob = admin.publisher("bob").await;
+    let dismissal = json!({"advisory": "DENIED-1", "packages": "bobs-*", "reason": "no", "until": "2099-01-01T00:00:00Z"});
+    let refused = bob.post("/api/v1/audit/dismissals", &dismissal).await;
+    assert!(refused.text().contains("only administrators"), "{}", refused.text());
 }
 
 async fn restart(cluster: &mut Cluster) {

@@ -258,7 +258,7 @@ async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
     assert_eq!(registry.versions(&pypi).await, ["1.0", "2.0rc1"]);
 
     registry.prune("gem:* --unpulled 2d").await;
-    assert_eq!(registry.versions(&gem).await, ["1.0", "2.0.rc2"]);
+    assert_eq!(registry.versions(&gem).await, ["1.0", "2.0.rc2", "2.0.rc3"]);
     registry.prune("gem:* --keep 0 --unpulled 2d --force").await;
     assert_eq!(registry.versions(&gem).await, ["1.0"]);
 }

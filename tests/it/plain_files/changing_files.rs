@@ -179,8 +179,9 @@ async fn only_a_version_a_date_or_a_hash_fixes_a_path() {
         for path in paths.split(' ') {
             let address = format!("/upstream/{mirror}/{path}");
             for (content, answer) in [("old", "old"), ("new", expected)] {
-                upstream.write(path, content);
-                assert_eq!(admin.get(&address).await.text(), answer, "{address}");
+                // An archive is never text.
+                upstream.write(path, format!("{content}\0"));
+                assert_eq!(admin.get(&address).await.text(), format!("{answer}\0"), "{address}");
             }
         }
     }

@@ -50,7 +50,7 @@ async fn a_version_without_a_time_waits_a_day_from_its_first_sight() {
 
     go.publish("example.net/kit", "v1.1.0", &[]);
     gems.add(&Gem::new("fresh", "1.0").with(|gem| gem.created_at.clear()));
-    maven.files.write_document("/org/example/kit/1.0/kit-1.0.jar", "classes");
+    maven.files.write_document("/org/example/kit/1.0/kit-1.0.jar", "classes\0");
     // Without a restart, the node would not ask again for a minute.
     cluster.nodes[0].stop().await;
     cluster.nodes[0].start_and_wait().await;

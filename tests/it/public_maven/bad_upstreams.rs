@@ -203,15 +203,15 @@ async fn wrong_checksums_need_an_administrator(cluster: &Cluster, upstream: &Mav
     }
     files.write_file(&jar, "<html>Log in</html>");
     cluster.cli(&accept).fails().await;
-    files.write_file(&jar, "classes");
+    files.write_file(&jar, "classes\0");
     cluster.cli(&accept).ok().await;
-    files.write_file(&jar, "other classes");
+    files.write_file(&jar, "other classes\0");
     get(&clients[0], artifact, ".jar").await.expect_status(502);
-    files.write_file(&jar, "classes");
+    files.write_file(&jar, "classes\0");
     for client in clients.iter().rev() {
         assert_arrives(client, upstream, artifact).await;
         let sha1 = get(client, artifact, ".jar.sha1").await.text();
-        assert_eq!(sha1, Algorithm::Sha1.hex(b"classes"));
+        assert_eq!(sha1, Algorithm::Sha1.hex(b"classes\0"));
     }
 }
 

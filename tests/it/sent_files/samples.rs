@@ -174,7 +174,7 @@ impl Upstreams {
 
     /// Adds a fixed file whose first response has other content, and breaks off in the middle.
     pub(super) fn add_interrupted(&self, size: usize) -> Sample {
-        let (path, bytes) = ("/pool/cut_1.0_all.deb", Bytes::from(noise(size)));
+        let (path, bytes) = ("/pool/cut_1.0_all.bin", Bytes::from(noise(size)));
         self.plain.write_file(path, bytes.clone());
         self.plain.reply(path, Reply::half_of(Bytes::from(corrupted(&bytes))));
         Sample { path: format!("/upstream/debian{path}"), bytes }

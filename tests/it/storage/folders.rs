@@ -21,8 +21,10 @@ async fn a_version_stays_whole() {
         paths.extend((build != "bare/7").then(|| format!("{build}/notes.txt")));
         paths.extend(["linux", "macos", "windows"].map(|it| format!("{build}/{it}/app")));
     }
-    paths.push("cli/1.4.0/notes.txt".to_owned());
-    paths.extend(["20.04", "22.04", "24.04"].map(|it| format!("cli/1.4.0/ubuntu/{it}/cli")));
+    for version in ["cli/1.4.0", "daily/2026-12-30"] {
+        paths.push(format!("{version}/notes.txt"));
+        paths.extend(["20.04", "22.04", "24.04"].map(|it| format!("{version}/ubuntu/{it}/cli")));
+    }
     // A stray file makes `pump` a version of `fw`.
     paths.extend(["readme.txt", "1.0/image", "2.0/image"].map(|it| format!("fw/pump/{it}")));
     for path in &paths {

@@ -100,6 +100,25 @@ pub(crate) async fn former_owners_change_no_pipeline(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_former_administrator_cannot_remove_a_pipeline_for_all_crates() {
+    let gitlab = IdentityProvider::start().await;
+    let cluster = closed_with_gitlab(&gitlab).start().await;
+    let admin = cluster.admin();
+    admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
+    let bob = admin.publisher("bob").await;
+    cluster.cli("account role bob admin").succeeds().await;
+    let (_, token) = admin.create_token("bob", &json!({"name": "a", "scopes": ["admin"]})).await;
+    let mut for_all = pipeline("acme/release", &["read", "publish-update"], "");
+    for_all["crates"] = json!([]);
+    let id = admin.with_token(&token).trust(for_all).await;
+    cluster.cli("owner add anvils gitlab.acme.release").succeeds().await;
+
+    cluster.cli("account role bob publisher").succeeds().await;
+    let refused = bob.delete(&format!("/api/v1/trusts/{id}")).await;
+    assert_refused(&refused, 403, "you do not own all packages");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_former_member_gets_no_new_crates_of_the_teams_pipeline() {
     let gitlab = IdentityProvider::start().await;
     let cluster = closed_with_gitlab(&gitlab).start().await;

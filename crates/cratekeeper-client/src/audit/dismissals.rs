@@ -13,7 +13,7 @@ const PATH: [&str; 2] = ["audit", "dismissals"];
 
 #[derive(Debug, Subcommand)]
 pub(super) enum DismissalCommand {
-    /// Accept a vulnerability in your packages for some time, so that it fails no audit. Only administrators can dismiss malware.
+    /// Accept a vulnerability in your packages for some time, so that it fails no audit. Only administrators can dismiss malware and refusals.
     Dismiss {
         /// ID of the advisory, such as `CVE-2026-1234`. `unchecked` accepts everything that was not checked.
         advisory: String,

@@ -58,7 +58,7 @@ pub(super) fn print_team(team: &str, overview: &AuditOverview) {
     let packages = &overview.packages;
     let in_use = counted(releases.in_use, "release");
     let affected = grouped(releases.affected);
-    let unchecked = grouped(releases.unchecked + releases.unchecked_dismissed);
+    let unchecked = grouped(releases.not_completely_checked());
     say(format!(
         "team {team}: {in_use} in use; {affected} affected, {unchecked} not completely checked"
     ));

@@ -63,7 +63,10 @@ fn is_unexpected_page(name: &str, beginning: &[u8], is_html: bool) -> bool {
     let is_misplaced = match name.rsplit_once('.').map_or("", |(_, ending)| ending) {
         "html" | "htm" | "xhtml" => return false,
         "pom" => is_text && !rest.is_empty() && !rest.starts_with('<'),
-        "module" => is_text && !rest.is_empty() && !rest.starts_with('{'),
+        // Gradle's have a version in their names. Drupal's are PHP.
+        "module" if name.split('-').skip(1).any(|it| it.starts_with(char::is_numeric)) => {
+            is_text && !rest.is_empty() && !rest.starts_with('{')
+        }
         "xml" | "svg" => false,
         "deb" | "rpm" | "apk" | "gz" | "tgz" | "xz" | "zst" | "bz2" | "zip" | "whl" | "jar"
         | "aar" | "war" | "ear" => {
@@ -103,9 +106,10 @@ mod tests {
 
     #[test]
     fn text_cannot_replace_an_archive_or_a_descriptor() {
-        for name in ["a.jar", "a.pom", "a.module", "a.tar.gz"] {
+        for name in ["a.jar", "a.pom", "a-1.0.module", "a.tar.gz"] {
             assert!(is_unexpected_page(name, b"This repository has moved", false), "{name}");
         }
+        assert!(!is_unexpected_page("views.module", b"<?php", false));
         assert!(!is_unexpected_page("a.jar", b"#!/bin/sh\nexec java -jar $0", false));
     }
 }

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{Acknowledgment, DismissalList, NewDismissal};
-use cratekeeper_domain::{AuditCommand, Dismissal, Pattern, Scope, parse_rfc3339, shown};
+use cratekeeper_domain::{
+    AuditCommand, Dismissal, Pattern, PublicAdvisory, Scope, parse_rfc3339, shown,
+};
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::dismissals::dismissal_to_api;
 use futures::future::BoxFuture;
@@ -90,8 +92,13 @@ pub fn dismiss<'a>(
         let packages = Pattern::parse(&wanted.packages)?;
 
         let is_administrator = caller.require(Scope::Admin, None).is_ok();
-        if !is_administrator && wanted.advisory.to_ascii_uppercase().starts_with("MAL-") {
-            return Err(ApiError::forbidden("only administrators can dismiss malware"));
+        let advisory = wanted.advisory.to_ascii_uppercase();
+        if !is_administrator
+            && (advisory.starts_with("MAL-") || PublicAdvisory::names_refusal(&advisory))
+        {
+            return Err(ApiError::forbidden(
+                "only administrators can dismiss malware and refusals",
+            ));
         }
         if let Some(id) = packages.package() {
             caller.require(Scope::Yank, Some(&id))?;

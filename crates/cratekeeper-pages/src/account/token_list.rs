@@ -8,7 +8,7 @@ use maud::{Markup, html};
 
 use crate::changes::ask_first;
 use crate::diff::fitting;
-use crate::moment::{ago, day_of, until};
+use crate::moment::{ago, day_of, exact, until};
 use crate::refused_form::form_name;
 use crate::words::{crates_in_words, scopes_in_words};
 
@@ -83,7 +83,7 @@ fn description(
                     _ if token.is_invitation() => {}
                     LastUse::On(day) => span { "last used " (day_of(now_ms, day.start().ms())) },
                     LastUse::Never => span { "never used" },
-                    LastUse::NotSince(time) => span { "not used since " (ago(now_ms, time.ms())) },
+                    LastUse::NotSince(time) => span { "not used since " (exact(time.ms())) },
                     LastUse::Unknown => {}
                 }
                 span {

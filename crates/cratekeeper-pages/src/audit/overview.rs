@@ -69,7 +69,7 @@ impl ProblemsPage<'_> {
 
     fn packages(&self) -> Markup {
         let (overview, releases) = (self.overview, self.overview.releases);
-        let unchecked = releases.unchecked + releases.unchecked_dismissed;
+        let unchecked = releases.not_completely_checked();
         html! {
             section.card #packages aria-label="Packages" {
                 (self.filter.form(self.teams, self.formats))
@@ -83,7 +83,7 @@ impl ProblemsPage<'_> {
                 @else { ul.findings { @for row in self.rows { (row.render()) } } }
                 p.footnote {
                     @if overview.total > overview.packages.len() { "Only the first " (overview.packages.len()) " of " (overview.total) " packages are listed. " }
-                    "A release is in use if it is the newest of its package, or was downloaded within 30 days."
+                    "A release is in use if it is the newest of its package, is tagged latest, is kept, or was downloaded within 30 days."
                 }
             }
         }

@@ -110,7 +110,7 @@ impl AuditPage<'_> {
         html! {
             section.card #dismiss {
                 h2 { "Dismiss a finding" }
-                p.footnote { "A dismissed finding no longer fails audits of this package. To accept everything that was not checked, enter " code { "unchecked" } " as the advisory. Only administrators can dismiss malware." }
+                p.footnote { "A dismissed finding no longer fails audits of this package. To accept everything that was not checked, enter " code { "unchecked" } " as the advisory. Only administrators can dismiss malware and refusals." }
                 (self.refused.reason("dismiss"))
                 form.line method="post" action=(self.address) {
                     (form_name("dismiss"))

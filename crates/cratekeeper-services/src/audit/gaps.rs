@@ -100,7 +100,8 @@ impl Gap {
         } else if list.packages() == 0 {
             // A `Cargo.lock` with only the project shows that there are no dependencies.
             gaps.extend(list.local_crates().is_empty().then_some(Gap::Empty(origin)));
-        } else if !list.has_comparable() {
+        }
+        if list.packages() > 0 && !list.has_comparable() {
             gaps.push(Gap::NothingComparable(origin));
         }
 

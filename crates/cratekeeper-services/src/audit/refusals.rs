@@ -26,9 +26,7 @@ pub fn refusal_of(app: &App, component: &Component) -> Result<Option<Finding>, R
         return Ok(None);
     };
     if format == Format::Crate {
-        let krate = app.mirrors.of(CRATES_IO).and_then(|it| it.krate(&name.to_ascii_lowercase()));
-        let (Some(krate), Ok(version)) = (krate, Version::parse(version)) else { return Ok(None) };
-        return Ok(refusal_of_crates(app, &krate, &[version])?.map(|(_, finding)| finding));
+        return Version::parse(version).map_or(Ok(None), |it| refusal_of_crate(app, name, it));
     }
 
     let Some((_, id)) = app.mirrors.public_id(format, name) else { return Ok(None) };
@@ -37,6 +35,20 @@ pub fn refusal_of(app: &App, component: &Component) -> Result<Option<Finding>, R
     let rule =
         policy.about_public(&id, []).refusing_as_attack(version, is_removed, cluster.time_ms());
     Ok(rule.map(|it| finding(PublicAdvisory::of_refusal(format, id.name(), version, it))))
+}
+
+/// A list does not show the registry of a crate. So besides crates.io, each one counts from which a build has requested this name.
+fn refusal_of_crate(app: &App, name: &str, version: Version) -> Result<Option<Finding>, ReadError> {
+    let (crates_io, versions) = (app.mirrors.of(CRATES_IO).map(|it| &it.name), [version]);
+    for krate in app.mirrors.all().filter_map(|it| it.krate(&name.to_ascii_lowercase())) {
+        if (crates_io == Some(krate.upstream())
+            || app.cluster.position(&StreamId::Upstream(krate.clone()))? > 0)
+            && let Some((_, finding)) = refusal_of_crates(app, &krate, &versions)?
+        {
+            return Ok(Some(finding));
+        }
+    }
+    Ok(None)
 }
 
 /// Returns the name of the rule and the finding for the first of these versions, if the mirror refuses all of them.

@@ -186,7 +186,17 @@ impl Rows<'_> {
                 (&it.package.kind, &it.package.name) == (&package.kind, &package.name)
             }));
         let mut new = Vec::from_iter(concern.findings.iter().map(|it| Finding::clone(it)));
-        new.retain(|finding| listed.iter().all(|it| it.url != finding.advisory.url()));
+        new.retain(|Finding { advisory, .. }| {
+            // No refusal has a URL.
+            let is_same = |it: &&api::Finding| {
+                if advisory.is_refusal() {
+                    it.advisory == advisory.id
+                } else {
+                    it.url == advisory.url()
+                }
+            };
+            !listed.iter().any(is_same)
+        });
 
         self.report.packages +=
             u64::from(!new.is_empty() && list.components().all(|it| it.name != package.name));

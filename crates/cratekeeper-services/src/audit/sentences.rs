@@ -28,7 +28,7 @@ pub(super) fn notes(counts: &Counts) -> impl Iterator<Item = String> {
 
 /// Returns why the mirror refuses packages. Their IDs lead to no report.
 pub(super) fn refusals(report: &AuditReport) -> Vec<String> {
-    let refused = report.upgrades.iter().filter(is_refused).flat_map(|it| &it.findings);
+    let refused = report.upgrades.iter().flat_map(|it| &it.findings).filter(|it| it.url.is_empty());
     let sentence = |it: &api::Finding| {
         format!(
             "The mirror refuses {} {}, because {}.",

@@ -27,7 +27,7 @@ pub struct Dependencies {
     pub(crate) foreign: Box<[String]>,
 }
 
-/// A problem as an entry of a list. Only vulnerabilities and malware have findings.
+/// A problem as an entry of a list. Only vulnerabilities and attacks have findings.
 pub(crate) struct Concern {
     pub(crate) problem: Problem,
     /// The dependency, with the requirement as its version, or else the release itself.

@@ -37,24 +37,21 @@ impl Store {
         Box::pin(self.read_for_client(file, range, Presence::Required))
     }
 
-    /// Like [`Store::read_cached`], but verifies the rest of a layer without a copy only if it was requested before. containerd requests
+    /// Like [`Store::read_cached`], but verifies the rest of a layer without a copy only for a retry. containerd requests
     /// each chunk as such a rest, and image clients verify digests.
     pub async fn read_layer(
         &self,
         file: StoredFile,
         range: Option<Range<u64>>,
     ) -> Result<ChunkStream, StoreError> {
-        match (range, file.object()) {
-            (Some(rest), Some(object))
-                if rest.start > 0
-                    && Some(rest.end) == file.bytes()
-                    && self.cached_bytes(file).is_none()
-                    && self.proven().scans.may_skip(file.checksum, rest.start) =>
-            {
-                self.read_object(&object, rest, None).await
+        let rest = range.clone().filter(|it| it.start > 0 && Some(it.end) == file.bytes());
+        if let (Some(rest), Some(object), None) = (rest, file.object(), self.cached_bytes(file)) {
+            if self.proven().scans.may_skip(file.checksum, rest.start) {
+                return self.read_object(&object, rest, None).await;
             }
-            (range, _) => Ok(self.read_cached(file, range).await?.1),
+            self.forget_scan(&file.checksum);
         }
+        Ok(self.read_cached(file, range).await?.1)
     }
 
     /// Returns the size of the file if the cache has a complete copy. Accesses neither the disk nor the bucket.

@@ -24,6 +24,8 @@ use crate::{ChunkStream, FileKey, Fingerprint, Store, StoredFile};
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(3);
 /// A scan stays valid for this long, so that a client can download a file in chunks.
 const TRUSTED_FOR: Duration = Duration::from_secs(5 * 60);
+/// Kubernetes retries a failed pull after at most five minutes, and a load balancer can choose other nodes first.
+const RETRIED_WITHIN: Duration = Duration::from_secs(30 * 60);
 
 /// Scans outlive their clients, so they need their own limit.
 static SCAN_TURNS: Semaphore = Semaphore::const_new(64);
@@ -35,8 +37,8 @@ type Scan = Shared<BoxFuture<'static, Result<(Arc<[Fingerprint]>, Instant), Arc<
 pub(crate) struct Scans {
     /// Running and finished ones.
     by_file: Arc<SizedCache<Checksum, (StoredFile, Scan)>>,
-    /// The layers whose rest was sent without a scan, with the start of that rest.
-    skipped: Arc<SizedCache<(Checksum, u64), ()>>,
+    /// When the rest of a layer was sent without a scan, by its start.
+    skipped: Arc<SizedCache<(Checksum, u64), Instant>>,
 }
 
 impl Default for Scans {
@@ -49,11 +51,16 @@ impl Default for Scans {
 }
 
 impl Scans {
-    /// Returns true only for the first request of this rest. A client that has received a corrupt layer repeats its requests.
+    /// Returns false if the last request for this rest was recent, and had no scan. A client that has received a corrupt layer soon retries.
     pub(super) fn may_skip(&self, checksum: Checksum, start: u64) -> bool {
-        let is_first = self.skipped.get(&(checksum, start)).is_none();
-        self.skipped.insert((checksum, start), (), 0);
-        is_first
+        let (key, mut skipped) = ((checksum, start), self.skipped.lock());
+        let is_retry = skipped.get(&key).is_some_and(|at| at.elapsed() < RETRIED_WITHIN);
+        if is_retry {
+            skipped.remove(&key);
+        } else {
+            skipped.insert(key, Instant::now(), 0);
+        }
+        !is_retry
     }
 
     /// Returns the scan of the file, and starts one if necessary.

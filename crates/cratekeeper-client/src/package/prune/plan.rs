@@ -1,11 +1,12 @@
 //! Gets the plans from the registry, and shows them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use cratekeeper_api::{PrunePlan, PrunedPackage, PrunedRelease};
 use cratekeeper_domain::{Format, ImageName, PackageId, Pattern};
-use cratekeeper_formats::retention::ReleaseFacts;
+use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -70,12 +71,16 @@ impl Plan {
         let hidden = listing::hidden_manifests(id, api).await?;
         let mut plan = Plan::read(id, rule, api).await?;
 
+        let live = manifests.len();
+        manifests.extend(hidden);
+        let graph = ManifestGraph::new(&manifests);
+        let restorable = (live..manifests.len()).flat_map(|at| graph.with_belongings(at));
+        let names = BTreeSet::from_iter(restorable.map(|it| &it.name));
         for planned in &mut plan.releases {
-            if hidden.iter().any(|it| it.parts.contains(&planned.release)) {
-                planned.stays.get_or_insert("is part of an image that can be restored".to_owned());
+            if names.contains(&planned.release) {
+                planned.stays.get_or_insert("belongs to an image that can be restored".to_owned());
             }
         }
-        manifests.extend(hidden);
         Ok(Plan { manifests, ..plan })
     }
 

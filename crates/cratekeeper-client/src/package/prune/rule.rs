@@ -24,7 +24,7 @@ pub(super) struct Rule {
     /// Of images, also remove manifests without a tag, such as earlier versions of `latest`, and what an interrupted run has left.
     #[arg(long, requires = "unpulled")]
     pub(super) untagged: bool,
-    /// Also remove what retention rules spare: the highest version, `latest`, dependencies, images that were pulled last, and what has just lost a tag.
+    /// Also remove what retention rules spare: the highest version, `latest`, dependencies, and images that were pulled last, restored or untagged.
     #[arg(long)]
     force: bool,
 }

@@ -6,6 +6,8 @@ use std::path::{Component, Path, PathBuf};
 
 use anyhow::bail;
 
+use super::programs::can_be_program;
+
 /// Endings of the files that describe a package. uv and pnpm link them to their caches.
 const DESCRIPTIONS: [&str; 4] = ["/package.json", "/METADATA", "/PKG-INFO", ".jar"];
 /// Longer paths are ignored, which limits the memory.
@@ -16,8 +18,8 @@ pub(super) struct MissedFiles {
     layer: usize,
     /// The target of each link, and its layer.
     links: BTreeMap<PathBuf, (PathBuf, usize)>,
-    /// The layer of each Rust program.
-    programs: BTreeMap<PathBuf, usize>,
+    /// The layer of each Rust program, and its target if it is a link.
+    programs: BTreeMap<PathBuf, (usize, Option<PathBuf>)>,
     /// The last layer that has deleted each path.
     deleted: BTreeMap<PathBuf, usize>,
 }
@@ -42,8 +44,8 @@ impl MissedFiles {
             (self.deleted).insert(path.with_file_name(deleted), self.layer);
         } else if let Some(original) = target.and_then(normalized) {
             // Cargo links each program to `deps`, which a later layer often deletes.
-            if self.programs.contains_key(&original) {
-                self.programs.insert(path.clone(), self.layer);
+            if self.programs.contains_key(&original) && can_be_program(&path) {
+                self.programs.insert(path.clone(), (self.layer, Some(original.clone())));
             }
             let text = path.to_string_lossy();
             if DESCRIPTIONS.iter().any(|ending| text.ends_with(ending)) {
@@ -54,12 +56,17 @@ impl MissedFiles {
 
     /// Notes that the last entry is a Rust program.
     pub(super) fn add_program(&mut self, name: &Path) {
-        self.programs.extend(normalized(name).map(|path| (path, self.layer)));
+        self.programs.extend(normalized(name).map(|path| (path, (self.layer, None))));
     }
 
-    /// Returns the absolute paths of the Rust programs that no layer has deleted or replaced.
+    /// Returns the absolute paths of the Rust programs that no layer has deleted or replaced. A link counts only in place of its target.
     pub(super) fn programs(&self) -> Vec<String> {
-        let left = self.programs.iter().filter(|(path, layer)| !self.is_deleted(path, **layer));
+        let exists =
+            |path: &PathBuf| self.programs.get(path).is_some_and(|it| !self.is_deleted(path, it.0));
+        let left = self
+            .programs
+            .iter()
+            .filter(|(path, (_, target))| exists(path) && !target.as_ref().is_some_and(exists));
         left.map(|(path, _)| format!("/{}", path.display())).collect()
     }
 

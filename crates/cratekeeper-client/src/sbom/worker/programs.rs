@@ -14,14 +14,18 @@ const OVERLAP_BYTES: usize = 32;
 /// What lies below these folders belongs to a package of npm or a gem. syft does not list their files.
 const PACKAGE_FOLDERS: [&str; 2] = ["node_modules", "gems"];
 
-/// Reads as much of the file as necessary. Libraries do not count, because interpreters such as Ruby contain some Rust.
-pub(super) fn is_rust_program(path: &Path, file: &mut impl Read) -> io::Result<bool> {
+/// Libraries do not count, because interpreters such as Ruby contain some Rust.
+pub(super) fn can_be_program(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let is_library = name.contains(".so.")
         || [".so", ".node", ".o", ".ko", ".debug"].iter().any(|it| name.ends_with(it));
-    if is_library
-        || path.iter().rev().skip(1).any(|folder| PACKAGE_FOLDERS.iter().any(|it| folder == *it))
-    {
+    let mut folders = path.iter().rev().skip(1);
+    !is_library && !folders.any(|folder| PACKAGE_FOLDERS.iter().any(|it| folder == *it))
+}
+
+/// Reads as much of the file as necessary.
+pub(super) fn is_rust_program(path: &Path, file: &mut impl Read) -> io::Result<bool> {
+    if !can_be_program(path) {
         return Ok(false);
     }
 

@@ -14,9 +14,10 @@ impl PublicAdvisory {
     /// Returns the advisory for a version that `rule` refuses as an attack.
     pub fn of_refusal(format: Format, name: &str, version: &str, rule: &Rule) -> PublicAdvisory {
         // Not every reader may see the reason of a denial.
-        let (prefix, summary) = match rule.is_about_removals() {
-            true => (REMOVED, "its registry has removed it, which usually means malware"),
-            false => (DENIED, "an administrator has denied it"),
+        let (prefix, summary) = if rule.is_about_removals() {
+            (REMOVED, "its registry has removed it, which usually means malware")
+        } else {
+            (DENIED, "an administrator has denied it")
         };
         // Dismissals and reports store the ID, so it may never change.
         let hash = Checksum::of([format.as_str(), name, version].join(" ").as_bytes());
@@ -38,6 +39,10 @@ impl PublicAdvisory {
     }
 
     pub fn is_refusal(&self) -> bool {
-        self.id.starts_with(DENIED) || self.id.starts_with(REMOVED)
+        PublicAdvisory::names_refusal(&self.id)
+    }
+
+    pub fn names_refusal(id: &str) -> bool {
+        id.starts_with(DENIED) || id.starts_with(REMOVED)
     }
 }

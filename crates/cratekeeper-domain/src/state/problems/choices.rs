@@ -149,13 +149,18 @@ impl Choices {
         newest_first.find(|version| requirement.matches(version.semver()))
     }
 
-    /// Returns the versions that match a dependency, the newest first. If none is known, samples stand for them.
+    /// Returns the versions among which new builds choose for a dependency, the newest first. If all are withdrawn, returns the newest of
+    /// those. If none is known, samples stand for them.
     pub fn matching(&self, dependency: &Dependency) -> Vec<Version> {
         let Ok(requirement) = VersionReq::parse(&dependency.req) else { return Vec::new() };
-        let newest_first = self.versions.iter().map(|choice| &choice.version).rev();
-        let known =
-            Vec::from_iter(newest_first.filter(|it| requirement.matches(it.semver())).cloned());
-        if known.is_empty() { sample_versions(&requirement) } else { known }
+        let matches = |version: &Version| requirement.matches(version.semver());
+        let known = self.versions.iter().rev().filter(|it| matches(&it.version));
+        let Some(newest) = known.clone().next() else { return sample_versions(&requirement) };
+
+        let available = known.filter(|it| !it.is_withdrawn).map(|it| &it.version);
+        let fixes = self.fixes.iter().filter(|it| matches(it) && !self.has(it));
+        let choices = Vec::from_iter(available.chain(fixes).cloned());
+        if choices.is_empty() { vec![newest.version.clone()] } else { choices }
     }
 
     /// Returns the problem of one version, unless it is only yanked or removed.
@@ -538,5 +543,19 @@ mod tests {
         assert_eq!(needing("^0.3"), "fine");
         // A fix in the public registry is none here.
         assert_eq!(needing("^0.4"), "fine");
+    }
+
+    #[test]
+    fn new_builds_choose_among_available_versions_and_fixes() {
+        let recorded = recorded(&["0.2.0!", "0.2.1!", "0.3.0!", "0.3.1", "0.4.1"]);
+        let choices = Choices::of_mirrored(&id(), Some(&recorded), true, &policy(&[]), NOW_MS);
+        for (requirement, expected) in
+            [("^0.2", "0.2.1"), ("^0.3", "0.3.1"), ("^0.4", "0.4.1 0.4.2"), ("=0.5.0", "0.5.0")]
+        {
+            let dependency = Dependency { req: requirement.to_owned(), ..dependency("engine") };
+            let found =
+                Vec::from_iter(choices.matching(&dependency).iter().map(Version::to_string));
+            assert_eq!(found.join(" "), expected);
+        }
     }
 }

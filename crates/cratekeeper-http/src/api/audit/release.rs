@@ -21,6 +21,7 @@ const NO_PUBLISHER_LIST: &str =
     "The publisher has uploaded no lock file, and the worker misses bundled JavaScript.";
 const OLD_WORKER_LIST: &str = "The publisher has uploaded no lock file. A worker older than 0.7.0 has listed the image, which misses bundled JavaScript, and crates in programs that were built without `cargo auditable`.";
 const NO_WORKER_LIST: &str = "No worker has listed the image. Only the publisher's list was checked, which can miss the crates in Rust programs.";
+const ALL_PROGRAMS: &str = "The publisher's SBOM counts for all Rust programs in the image. Make sure that it has the `Cargo.lock` of each.";
 const LIBRARY: &str = "The users of a library choose the versions of its dependencies. So only direct dependencies count, and only if all matching versions have an advisory.";
 const PROGRAM: &str =
     "The SBOM is the `Cargo.lock` in the crate, which `cargo install` uses only with `--locked`.";
@@ -95,6 +96,10 @@ pub(super) async fn contents(
             read.insert((object.checksum, origin), facts.clone());
             *(if origin == SbomOrigin::Worker { &mut worker } else { &mut publisher }) = facts;
         }
+        let has_programs = worker.gaps.iter().any(|it| matches!(it, Gap::RustPrograms(_)));
+        contents
+            .notes
+            .extend((has_programs && publisher.explains_programs).then_some(ALL_PROGRAMS));
         worker.gaps.retain(|gap| !(publisher.explains_programs && gap.needs_only_crates()));
         contents.is_partial |= publisher.is_partial && sboms.worker.is_none();
 

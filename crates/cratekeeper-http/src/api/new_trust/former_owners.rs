@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cratekeeper_domain::{Access, Account, PackageId, Scope, TrustId, TrustedPipeline};
+use cratekeeper_domain::{Access, Account, Format, PackageId, Scope, TrustId, TrustedPipeline};
 use cratekeeper_services::app::App;
 
 use crate::error::ApiError;
@@ -64,7 +64,7 @@ pub(super) async fn must_hold_gained_rights(
     Ok(())
 }
 
-/// Rejects the removal of a pipeline that publishes packages that the caller does not own.
+/// Rejects the removal of a pipeline that covers packages that the caller does not own.
 pub(crate) async fn must_own_its_packages(
     app: &Arc<App>,
     caller: &Caller,
@@ -93,7 +93,7 @@ pub(crate) async fn must_own_its_packages(
     });
     if is_of_others.await? {
         return Err(ApiError::forbidden(format!(
-            "cannot remove the trusted pipeline `{id}`: you do not own all packages that it publishes. Remove its account from the owners of your packages, or ask an administrator"
+            "cannot remove the trusted pipeline `{id}`: you do not own all packages that it covers. Ask an administrator. To stop it from publishing your packages, remove its account from their owners"
         )));
     }
     Ok(())
@@ -164,6 +164,8 @@ fn changes_more(
         && trust.scopes.iter().any(|scope| !had(scope) && !Scope::only_read(&[*scope]))
 }
 
+/// A pipeline without patterns names every crate.
 fn names(trust: &TrustedPipeline, package: &PackageId) -> bool {
-    trust.crates.iter().any(|pattern| pattern.matches(package))
+    (trust.crates.is_empty() && package.format() == Format::Crate)
+        || trust.crates.iter().any(|pattern| pattern.matches(package))
 }

@@ -27,7 +27,7 @@ use crate::request::read_blocking::{not_prepared, read_blocking};
         ("id" = String, Query, description = "ID of an image or a file package, or a prefix with `*`."),
         ("tag" = Option<String>, Query, description = "Remove only images with such tags, as in `git-*`. Can be repeated. Default: all tags."),
         ("untagged" = Option<bool>, Query, description = "If true, also remove images without a tag."),
-        ("keep" = Option<u32>, Query, description = "Number of the newest releases that stay in each package. Default: 0."),
+        ("keep" = Option<u32>, Query, description = "Number of the newest releases that stay in each package. Default: 0, or 1 if only prereleases are usable."),
         ("unused_days" = Option<u16>, Query, description = "Keep what was used within this many days."),
         ("force" = Option<bool>, Query, description = "If true, also remove what retention rules spare, unless an owner keeps it."),
     ),
@@ -65,7 +65,8 @@ pub(crate) async fn show(
         packages: finding.await?,
         visibility,
         rule,
-        spares_used: parameter(query, "unused_days").is_some(),
+        spares_used: parameter(query, "unused_days").is_some() || flag(query, "untagged"),
+        spares_last: parameter(query, "keep").is_none(),
         is_forced: flag(query, "force"),
         releases_max: PRUNED_RELEASES_MAX,
     };

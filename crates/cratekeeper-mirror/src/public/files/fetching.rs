@@ -160,7 +160,9 @@ impl PublicMirror {
             received = receive().await?;
         }
         if !is_right(&received) && !self.is_corrected(wanted, &received).await {
-            if wanted.known.is_none() && listed.integrity.is_none() {
+            // Another size means that the upstream has replaced the file.
+            let has_its_size = listed.bytes.is_none_or(|it| it == received.content.bytes);
+            if wanted.known.is_none() && listed.integrity.is_none() && has_its_size {
                 return Err(self.not_the_file(&what));
             }
             return Err(self.mismatch(wanted, &what, &version).await);

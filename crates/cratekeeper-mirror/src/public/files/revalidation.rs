@@ -23,8 +23,8 @@ const VALIDATORS_BYTES: usize = 80;
 
 pub(super) struct Revalidations {
     due_ms: SizedCache<PublicId, u64>,
-    /// What the upstream has sent with the content that was compared last.
-    compared: SizedCache<PublicId, Validators>,
+    /// The validators and the size that the upstream has sent for the content that was compared last.
+    compared: SizedCache<PublicId, (Validators, Option<u64>)>,
     turns: Arc<Semaphore>,
     /// With the checksum of what clients still get.
     replaced: Mutex<BTreeMap<PublicId, Checksum>>,
@@ -80,10 +80,8 @@ impl PublicMirror {
         let asking =
             self.measures.request(What::Tarball, path, self.upstream.fixed_file_head(path));
         let head = asking.await.ok()??;
-        let validators = Validators::of(&head.headers);
-        if validators != Validators::default()
-            && state.compared.get(id).as_ref() == Some(&validators)
-        {
+        let sent = (Validators::of(&head.headers), head.bytes);
+        if sent.0 != Validators::default() && state.compared.get(id).as_ref() == Some(&sent) {
             return None;
         }
 
@@ -93,7 +91,6 @@ impl PublicMirror {
             && head.bytes.is_none_or(|it| it == 0 || it == known.bytes))
             || self.receive_fixed(id, &GrowingFile::unread()).await.ok()?.checksum
                 == known.checksum;
-        state.compared.insert(id.clone(), validators, path.len() + VALIDATORS_BYTES);
 
         let mut replaced = state.replaced.lock();
         if is_same {
@@ -104,6 +101,10 @@ impl PublicMirror {
             }
             self.measures.anomalies(Anomaly::Changed, 1);
             tracing::warn!(upstream = %self.name, path, "an upstream has replaced a fixed file; clients still get the old one");
+        }
+        // A file that does not fit into the list gets another chance.
+        if is_same || replaced.contains_key(id) {
+            state.compared.insert(id.clone(), sent, path.len() + VALIDATORS_BYTES);
         }
         Some(())
     }

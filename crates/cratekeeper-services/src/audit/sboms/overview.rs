@@ -111,11 +111,12 @@ impl Verdicts {
             sums.affected += row.releases.affected;
             sums.unchecked += row.releases.unchecked;
             sums.unchecked_dismissed += row.releases.unchecked_dismissed;
+            sums.partial += row.releases.partial;
             sums.not_in_use += row.releases.not_in_use;
 
             let problems = self.problems(&package.id)?;
             row.problems = problems.len();
-            let unchecked = row.gaps.len() + row.releases.unchecked_dismissed;
+            let unchecked = row.releases.not_completely_checked();
             let worst = ranks.iter().max().copied();
             let has_kind = |kind: &str| match kind {
                 "vulnerable" if ranks.iter().any(|(is_malware, _)| !is_malware) => true,
@@ -210,6 +211,7 @@ fn add_gaps(row: &mut PackageOverview, package: &SurveyedPackage, dismissals: &D
         }
 
         row.releases.unchecked += usize::from(release.gap.is_some());
+        row.releases.partial += usize::from(release.gap.is_none());
         if row.gaps.len() < DETAILS_MAX && row.gaps.iter().all(|known| known.message != gap) {
             row.gaps.push(OverviewGap { message: gap.to_owned(), release: release.name.clone() });
         }

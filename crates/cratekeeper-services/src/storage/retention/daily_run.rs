@@ -199,16 +199,17 @@ impl<'a> DailyRun<'a> {
         if build_times::add(self.app, id, self.basis, &mut inventory.releases).await.is_err() {
             return Ok(Attempt::Postponed);
         }
-        let mut last_downloads = self.last_downloads(id).await?;
+        let mut last_downloads = Vec::new();
         for (folder, inner) in packages_below(&self.app.cluster, id)? {
-            if step.action == Action::Delete
-                && inventory.marks.contains_key(&folder)
-                && let Some(day) = self.last_downloads(&inner).await?.into_values().max()
-            {
-                let known = last_downloads.entry(folder).or_default();
-                *known = day.max(*known);
+            if step.action == Action::Delete && inventory.marks.contains_key(&folder) {
+                let last = self.last_downloads(&inner).await?.into_values().max();
+                last_downloads.extend(last.map(|day| (folder, day)));
             }
         }
+        last_downloads.extend(self.last_downloads(id).await?);
+        // Of several days for one release, the map keeps the last.
+        last_downloads.sort();
+        let last_downloads = BTreeMap::from_iter(last_downloads);
         for release in &mut inventory.releases {
             let late = last_downloads.get(&release.name).copied();
             release.downloaded_on = release.downloaded_on.max(late);

@@ -52,7 +52,7 @@ pub(super) fn add_outer(
         let path = Some(parts[..=at].join("/"));
         let is_kept = package.as_ref().is_some_and(|it| it.keeps.contains_key(folder));
         match package.as_ref().and_then(|it| it.versions.get(folder)).map(|it| it.mark) {
-            Some(Mark::Removed) => is_removed = true,
+            Some(Mark::Removed) => is_removed |= numbered.is_some() || is_numbered(folder),
             Some(_) if is_kept => {
                 for release in releases.iter_mut() {
                     release.kept.get_or_insert("the version around it is kept".to_owned());
@@ -60,9 +60,9 @@ pub(super) fn add_outer(
             }
             // `fw/pump/readme.txt` makes `pump` a version, but must not keep `fw/pump/2.1.0` forever.
             Some(_) => {
-                for release in
-                    releases.iter_mut().filter(|it| is_numbered(folder) || is_word(&it.name))
-                {
+                let is_stray =
+                    at + 1 == parts.len() && is_word(folder) && !folder.contains(char::is_numeric);
+                for release in releases.iter_mut().filter(|it| !is_stray || is_word(&it.name)) {
                     release.folder_of.clone_from(&path);
                 }
             }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use cratekeeper_api::{PrunePlan, PrunedPackage, PrunedRelease};
 use cratekeeper_base::on_own_thread;
+use cratekeeper_domain::format::prerelease::Prerelease;
 use cratekeeper_domain::{
     Day, Format, PackageId, RetentionRule, RetentionRules, Timestamp, Visibility,
 };
@@ -34,6 +35,8 @@ pub struct PruneRequest {
     pub rule: RetentionRule,
     /// Whether uses within the rule's `unused_days` count.
     pub spares_used: bool,
+    /// Whether the newest prerelease stays in a package that has no usable release.
+    pub spares_last: bool,
     /// Spares only what the options say, and what owners keep.
     pub is_forced: bool,
     pub releases_max: usize,
@@ -111,8 +114,15 @@ impl Pruning<'_> {
 
     fn of_package(&self, id: &PackageId, inventory: &Inventory) -> PrunedPackage {
         let (all, is_image) = (&inventory.releases, id.format() == Format::Image);
+        let is_usable =
+            |it: &ReleaseFacts| !it.is_withdrawn && Prerelease::of(id, &it.name).is_none();
+        let mut rules = [self.request.rule.clone()];
+        if self.request.spares_last && !is_image && !all.iter().any(is_usable) {
+            rules[0].keep = 1;
+        }
+
         let mut releases = Vec::new();
-        for unit in plan(id, all, &self.basis.rules().rules, 0, &self.basis.uses.pauses) {
+        for unit in plan(id, all, &rules, 0, &self.basis.uses.pauses) {
             let stays = self.reason(id, &unit, all);
             let last_pull = unit.releases.iter().filter_map(|at| all[*at].downloaded_on).max();
             let shown = if is_image { &unit.releases[..1] } else { &unit.releases[..] };
@@ -139,7 +149,7 @@ impl Pruning<'_> {
             RetentionOutcome::Goes { .. } => {
                 let spares_pulled = id.format() == Format::Image && self.request.rule.keep > 0;
                 let is_unknown = spares_pulled && !self.request.is_forced && uses.unknown.is_some();
-                return is_unknown.then(|| format!("{NOT_KNOWN} {SEE_FORCE}"));
+                return is_unknown.then(|| NOT_KNOWN.to_owned());
             }
         };
 
@@ -189,7 +199,7 @@ impl Pruning<'_> {
 fn drop_safeguards(format: Format, release: &mut ReleaseFacts) {
     release.is_expendable = true;
     (release.pulled_on, release.pulled_alone_on, release.folder_of) = (None, None, None);
-    // Only images lose tags. Other restores, and the uses of folders, still count.
+    // For versions, this includes the uses of their folders.
     if format == Format::Image {
         release.restored_on = None;
     }
@@ -212,7 +222,9 @@ fn explain(format: Format, release: &ReleaseFacts, reason: StayReason) -> String
         (_, StayReason::NoRule, _) => "is not a prerelease".to_owned(),
         (_, StayReason::Newest(_), _) => "is one of the newest".to_owned(),
         (_, StayReason::PulledLast(_), _) => format!("is one of those pulled last {SEE_FORCE}"),
-        (_, StayReason::Highest | StayReason::FolderOf(_), _) => format!("{reason} {SEE_FORCE}"),
+        (_, StayReason::Highest | StayReason::FolderOf(_) | StayReason::UnknownSubject, _) => {
+            format!("{reason} {SEE_FORCE}")
+        }
         _ => reason.to_string(),
     }
 }
