@@ -62,7 +62,7 @@ pub const BUILD_TIMES: CacheLimit = Reserved(64 * MIB);
 /// Enough for files of 128 GiB. After a miss, a request for a range reads the whole file.
 pub const RANGE_SCANS: CacheLimit = Reserved(16 * MIB);
 /// About 10,000 chunks of layers. After a miss, only the client verifies a chunk.
-pub const SKIPPED_SCANS: CacheLimit = Reserved(2 * MIB);
+pub const LAYER_RESTS: CacheLimit = Reserved(2 * MIB);
 
 // Once for each upstream.
 

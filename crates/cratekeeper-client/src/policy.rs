@@ -57,7 +57,7 @@ pub(super) enum PolicyCommand {
     Allow(AllowArguments),
     /// End exceptions that `policy allow` has added.
     Disallow(DisallowArguments),
-    /// Refuse mirrored versions at once, for example malware that no advisory names yet.
+    /// Refuse mirrored versions immediately, for example malware that no advisory names yet.
     Deny(DenyArguments),
     /// Show your own crates that need vulnerable, yanked or refused crates, or whose license a rule does not allow.
     Problems,

@@ -48,14 +48,10 @@ async fn a_rust_program_needs_its_lock_file() {
     let (admin, program) = (registry.cluster.admin(), compile(&registry).await);
     let own = Tar::new().file("app/tool", &program).file("app/\"}} x", &program).finish();
     let deletion = Tar::new().file(".wh.app", b"").finish();
-    let built = Tar::new().file("target/deps/tool-1", &program);
-    let linked = built.entry(b'1', b"app/tool", "target/deps/tool-1", b"").finish();
+    let built = Tar::new().file("node_modules/tool-1", &program);
+    let linked = built.entry(b'1', b"app/tool", "node_modules/tool-1", b"").finish();
     let images = [
-        (
-            "linked",
-            vec![base(&program), linked, Tar::new().file(".wh.target", b"").finish()],
-            "unchecked",
-        ),
+        ("linked", vec![base(&program), linked], "unchecked"),
         ("scratch", vec![own.clone()], "unchecked"),
         ("debian", vec![base(&program), own.clone()], "unchecked"),
         ("installed", vec![base(&program)], "clean"),

@@ -140,7 +140,7 @@ async fn a_repeated_chunk_reveals_a_corrupt_layer() {
 
     let url = format!("{}/v2/large/model/blobs/{}", cluster.nodes[0].url(), digest_of(&layer));
     let http = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().expect("a client");
-    for is_sent in [true, false] {
+    for is_sent in [true, false, false] {
         let response =
             http.get(&url).header(RANGE, "bytes=1000-").send().await.expect("a response");
         assert_eq!(response.status() == 206 && response.bytes().await.is_ok(), is_sent);

@@ -376,6 +376,12 @@ async fn prune_spares_what_rules_spare_unless_it_is_forced() {
     for (tag, content) in [("latest", 30), ("git-1", 40), ("prod", 40), ("git-2", 50)] {
         image.push(tag, &small_image(content)).await;
     }
+    for force in ["", "--force"] {
+        let planned =
+            registry.prune(format!("{IMAGE} --keep 3 --dry-run {force}").trim()).await.stdout;
+        let is_spared = |row: &str| row.contains(" v2 ") && row.contains("stays");
+        assert!(planned.lines().any(is_spared), "`latest` has displaced it: {planned}");
+    }
     registry.days_later("").await;
     image.push("prod", &small_image(60)).await;
 

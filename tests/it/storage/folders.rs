@@ -67,7 +67,8 @@ async fn a_forced_prune_spares_what_is_kept_around_or_inside() {
 
     let plan = admin.get("/api/v1/package/prune-plan?id=file:cli").await.expect_ok("a plan").text();
     assert_eq!(plan.matches("secret").count(), 1, "a nested package can be hidden: {plan}");
-    cluster.cli("package prune file:* --keep 0 --force").succeeds().await;
+    let notes = cluster.cli("package prune file:* --keep 0 --force").succeeds().await.stderr;
+    assert!(notes.contains("`file:cli/1.0-rc3/sdk` is a package of its own"), "{notes}");
     for path in paths {
         let is_there = admin.get(&format!("/files/{path}")).await.status == 200;
         assert_eq!(is_there, !path.contains("rc3"), "{path}");
@@ -97,5 +98,6 @@ async fn a_recall_covers_the_folders_of_a_version() {
         let answer =
             admin.get(&format!("/api/v1/recall?version=file:{asked}")).await.expect_ok(asked);
         assert_eq!(answer.text().contains("\"bob\""), has_it, "{asked}: {}", answer.text());
+        assert!(!answer.text().contains("does not know file:"), "{asked}: {}", answer.text());
     }
 }

@@ -198,7 +198,7 @@ async fn a_former_administrator_keeps_no_pipeline_for_the_policy() {
 
     let printed = cluster.cli("account role dana publisher").succeeds().await.stderr;
     assert!(
-        printed.contains("acts as rules") && printed.contains("acts as dana, and stops"),
+        printed.contains("acts as rules") && printed.contains("acts as dana within the new role"),
         "{printed}"
     );
     assert_refused(

@@ -185,7 +185,7 @@ async fn change(
 }
 
 /// Names the packages that look like folders of these versions.
-async fn note_inner_packages(package: &str, versions: &[String], api: &Api) {
+pub(super) async fn note_inner_packages(package: &str, versions: &[String], api: &Api) {
     for version in versions {
         let folder = format!("{package}/{version}");
         // The change has succeeded, also if this token cannot read.
@@ -194,7 +194,7 @@ async fn note_inner_packages(package: &str, versions: &[String], api: &Api) {
             found.iter().filter(|it| format!("{}/", it.id).starts_with(&format!("{folder}/")))
         {
             note(format!(
-                "`{0}` is a package of its own, and has not changed. See its versions with `cratekeeper package show {0}`",
+                "`{0}` is a package of its own, and does not change with the version around it. See its versions with `cratekeeper package show {0}`",
                 harmless(&inner.id)
             ));
         }

@@ -71,9 +71,15 @@ impl Candidate<'_> {
             Kind::Untagged => rule.untagged.then_some(self.published_at_ms),
             Kind::Tagged => {
                 let matching = self.tags.iter().filter(|tag| self.matches(rule, tag));
-                matching.map(|tag| tag.set_at_ms).max()
+                matching.map(|tag| (tag.name != "latest", tag.set_at_ms)).max().map(|it| it.1)
             }
         }
+    }
+
+    /// `latest` never displaces another image, even if it can be removed.
+    fn counts_for(&self, rule: &RetentionRule) -> bool {
+        let is_named = |tag: &&ReleaseTag| tag.name != "latest" && matches(rule, &tag.name);
+        self.counts && (self.kind != Kind::Tagged || self.tags.iter().any(is_named))
     }
 }
 
@@ -93,7 +99,7 @@ pub(super) fn apply<'a>(
             .filter(|(_, candidate)| candidate.kind == kind)
             .filter_map(|(at, candidate)| Some((candidate.matched_at_ms(rule)?, at)))
             .collect();
-        let counted = matched.iter().filter(|(_, at)| candidates[*at].counts);
+        let counted = matched.iter().filter(|(_, at)| candidates[*at].counts_for(rule));
         let is_newest = among_highest(counted.clone().copied().collect(), keep);
         let is_built_last = among_highest(counted.clone().filter_map(build).collect(), keep);
 

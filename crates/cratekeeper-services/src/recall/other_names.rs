@@ -58,8 +58,9 @@ pub(super) fn add_folders(
     question: &mut Question,
 ) -> Result<(), ReadError> {
     let mut found = Vec::new();
-    for (package, asked) in &question.packages {
+    for (package, asked) in &mut question.packages {
         let Package::Own(id) = package else { continue };
+        let mut only_folders = Vec::new();
         for (folder, inner) in packages_below(cluster, id)? {
             let outer = cluster.package_parts(id, &[PackagePart::Mark(&folder)])?;
             let is_version = outer.is_some_and(|it| it.versions.contains_key(&folder))
@@ -70,9 +71,14 @@ pub(super) fn add_folders(
             };
             if asked.iter().any(is_meant) && asker.sees(cluster, &inner)? {
                 found.push(Package::Own(inner));
+                only_folders.extend((!is_version).then_some(folder));
             }
         }
+        // The answer would call them unknown.
+        asked.retain(|it| it.as_ref().is_none_or(|typed| !only_folders.contains(typed)));
     }
+    let is_file = |it: &Package| matches!(it, Package::Own(id) if id.format() == Format::File);
+    question.packages.retain(|package, asked| !asked.is_empty() || !is_file(package));
     for inner in found.into_iter().filter(|it| asker.may_ask_about(it)) {
         question.packages.insert(inner, BTreeSet::from([None]));
     }

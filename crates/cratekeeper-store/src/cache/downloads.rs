@@ -45,11 +45,10 @@ impl Store {
         range: Option<Range<u64>>,
     ) -> Result<ChunkStream, StoreError> {
         let rest = range.clone().filter(|it| it.start > 0 && Some(it.end) == file.bytes());
-        if let (Some(rest), Some(object), None) = (rest, file.object(), self.cached_bytes(file)) {
-            if self.proven().scans.may_skip(file.checksum, rest.start) {
-                return self.read_object(&object, rest, None).await;
-            }
-            self.forget_scan(&file.checksum);
+        if let (Some(rest), Some(object), None) = (rest, file.object(), self.cached_bytes(file))
+            && !self.proven().scans.note_rest(file.checksum, rest.start)
+        {
+            return self.read_object(&object, rest, None).await;
         }
         Ok(self.read_cached(file, range).await?.1)
     }

@@ -37,30 +37,35 @@ type Scan = Shared<BoxFuture<'static, Result<(Arc<[Fingerprint]>, Instant), Arc<
 pub(crate) struct Scans {
     /// Running and finished ones.
     by_file: Arc<SizedCache<Checksum, (StoredFile, Scan)>>,
-    /// When the rest of a layer was sent without a scan, by its start.
-    skipped: Arc<SizedCache<(Checksum, u64), Instant>>,
+    /// When the rest of a layer was requested last, by its start.
+    rests: Arc<SizedCache<(Checksum, u64), Instant>>,
 }
 
 impl Default for Scans {
     fn default() -> Scans {
         Scans {
             by_file: Arc::new(SizedCache::new(memory::RANGE_SCANS)),
-            skipped: Arc::new(SizedCache::new(memory::SKIPPED_SCANS)),
+            rests: Arc::new(SizedCache::new(memory::LAYER_RESTS)),
         }
     }
 }
 
 impl Scans {
-    /// Returns false if the last request for this rest was recent, and had no scan. A client that has received a corrupt layer soon retries.
-    pub(super) fn may_skip(&self, checksum: Checksum, start: u64) -> bool {
-        let (key, mut skipped) = ((checksum, start), self.skipped.lock());
-        let is_retry = skipped.get(&key).is_some_and(|at| at.elapsed() < RETRIED_WITHIN);
-        if is_retry {
-            skipped.remove(&key);
-        } else {
-            skipped.insert(key, Instant::now(), 0);
+    /// Notes a request for the rest of a layer, and returns whether it can be a retry, as after a wrong digest. A retry needs a recent scan.
+    pub(super) fn note_rest(&self, checksum: Checksum, start: u64) -> bool {
+        let last = self.rests.get(&(checksum, start));
+        self.rests.insert((checksum, start), Instant::now(), 0);
+        self.forget_older(&checksum, RETRIED_WITHIN);
+        last.is_some_and(|at| at.elapsed() < RETRIED_WITHIN)
+    }
+
+    fn forget_older(&self, checksum: &Checksum, age: Duration) {
+        let mut scans = self.by_file.lock();
+        let is_old =
+            |scan: Scan| matches!(scan.peek(), Some(Ok((_, ended))) if ended.elapsed() > age);
+        if scans.get(checksum).is_some_and(|(_, scan)| is_old(scan)) {
+            scans.remove(checksum);
         }
-        !is_retry
     }
 
     /// Returns the scan of the file, and starts one if necessary.
@@ -84,11 +89,7 @@ impl Scans {
 impl Store {
     /// Makes the next range without a copy verify the whole file again, unless that has just happened.
     pub fn forget_scan(&self, checksum: &Checksum) {
-        let mut scans = self.proven().scans.by_file.lock();
-        let is_old = |scan: Scan| matches!(scan.peek(), Some(Ok((_, ended))) if ended.elapsed() > TRUSTED_FOR);
-        if scans.get(checksum).is_some_and(|(_, scan)| is_old(scan)) {
-            scans.remove(checksum);
-        }
+        self.proven().scans.forget_older(checksum, TRUSTED_FOR);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Removes what the plans have shown, unless it was used or changed since.
 
 use std::collections::{BTreeSet, HashMap};
+use std::slice::from_ref;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -16,6 +17,7 @@ use super::rule::Rule;
 use crate::client::{Api, ApiRejection, Retry, TryAgain, if_found, is_rejected, parse};
 use crate::package::read;
 use crate::package::removal::Image;
+use crate::package::versions::note_inner_packages;
 use crate::print::note;
 
 const NEEDS_ADMIN: &str =
@@ -129,6 +131,10 @@ impl Removals<'_> {
             if is_removed {
                 self.removed
                     .push(json!({ "package": plan.id.as_str(), "version": planned.release }));
+                if plan.id.format() == Format::File {
+                    note_inner_packages(plan.id.as_str(), from_ref(&planned.release), self.api)
+                        .await;
+                }
             } else {
                 note(format!("{name} stays, because it was just used, or its package has changed"));
                 is_complete = false;

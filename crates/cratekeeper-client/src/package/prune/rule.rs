@@ -21,7 +21,7 @@ pub(super) struct Rule {
     /// Keep what was published or downloaded within this time, such as `30d`. At most 88 days, because downloads are recorded for 90 days.
     #[arg(long, value_name = "TIME", value_parser = days)]
     pub(super) unpulled: Option<i64>,
-    /// Of images, also remove manifests without a tag, such as earlier versions of `latest`, and what an interrupted run has left.
+    /// Of images, also remove manifests without a tag, such as earlier versions of `latest`, and what an interrupted run has left. Needs `--unpulled`.
     #[arg(long, requires = "unpulled")]
     pub(super) untagged: bool,
     /// Also remove what retention rules spare: the highest version, `latest`, dependencies, and images that were pulled last, restored or untagged.

@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use flate2::bufread::MultiGzDecoder;
 
 use super::missed_files::MissedFiles;
-use super::programs::is_rust_program;
+use super::programs::has_rust_code;
 
 /// Maximum size of all layers, both packed and unpacked.
 pub(super) const GIB_MAX: u64 = 16;
@@ -71,7 +71,7 @@ impl Count {
             missed.add(&path, target.as_deref());
             if file.size() > 0 {
                 self.allow(file.size())?;
-                if is_rust_program(&path, &mut file)? {
+                if has_rust_code(&mut file)? {
                     missed.add_program(&path);
                 }
                 io::copy(&mut file, &mut io::sink())?;

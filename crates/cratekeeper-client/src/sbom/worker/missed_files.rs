@@ -18,7 +18,7 @@ pub(super) struct MissedFiles {
     layer: usize,
     /// The target of each link, and its layer.
     links: BTreeMap<PathBuf, (PathBuf, usize)>,
-    /// The layer of each Rust program, and its target if it is a link.
+    /// The layer of each file with Rust code, and its target if it is a link.
     programs: BTreeMap<PathBuf, (usize, Option<PathBuf>)>,
     /// The last layer that has deleted each path.
     deleted: BTreeMap<PathBuf, usize>,
@@ -44,7 +44,7 @@ impl MissedFiles {
             (self.deleted).insert(path.with_file_name(deleted), self.layer);
         } else if let Some(original) = target.and_then(normalized) {
             // Cargo links each program to `deps`, which a later layer often deletes.
-            if self.programs.contains_key(&original) && can_be_program(&path) {
+            if self.programs.contains_key(&original) {
                 self.programs.insert(path.clone(), (self.layer, Some(original.clone())));
             }
             let text = path.to_string_lossy();
@@ -54,15 +54,17 @@ impl MissedFiles {
         }
     }
 
-    /// Notes that the last entry is a Rust program.
+    /// Notes that the last entry has Rust code. A library counts, too, because a program can be a link to it.
     pub(super) fn add_program(&mut self, name: &Path) {
         self.programs.extend(normalized(name).map(|path| (path, (self.layer, None))));
     }
 
     /// Returns the absolute paths of the Rust programs that no layer has deleted or replaced. A link counts only in place of its target.
     pub(super) fn programs(&self) -> Vec<String> {
-        let exists =
-            |path: &PathBuf| self.programs.get(path).is_some_and(|it| !self.is_deleted(path, it.0));
+        let exists = |path: &PathBuf| {
+            can_be_program(path)
+                && self.programs.get(path).is_some_and(|it| !self.is_deleted(path, it.0))
+        };
         let left = self
             .programs
             .iter()

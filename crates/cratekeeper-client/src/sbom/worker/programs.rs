@@ -24,11 +24,7 @@ pub(super) fn can_be_program(path: &Path) -> bool {
 }
 
 /// Reads as much of the file as necessary.
-pub(super) fn is_rust_program(path: &Path, file: &mut impl Read) -> io::Result<bool> {
-    if !can_be_program(path) {
-        return Ok(false);
-    }
-
+pub(super) fn has_rust_code(file: &mut impl Read) -> io::Result<bool> {
     let mut block = Vec::new();
     file.by_ref().take(ELF.len() as u64).read_to_end(&mut block)?;
     if block != ELF {
@@ -64,7 +60,7 @@ mod tests {
     fn a_mark_counts_anywhere_in_a_program() {
         let is_rust = |path: &str, start: &[u8], padding: usize| {
             let content = [start, &vec![0; padding], MARKS[0]].concat();
-            is_rust_program(Path::new(path), &mut &*content).unwrap()
+            can_be_program(Path::new(path)) && has_rust_code(&mut &*content).unwrap()
         };
         assert!((0..40).all(|back| is_rust("bin/app", ELF, BLOCK_BYTES as usize - back)));
         assert!(!is_rust("bin/app", b"#!/bin/sh", 0));
