@@ -246,7 +246,7 @@ async fn a_range_fails_if_it_has_or_completes_corrupt_bytes() {
         for file in [tested.object(&content), tested.krate(&content)] {
             tested.read_range(file, 0..1).await;
             if !is_scanned {
-                tokio::time::advance(std::time::Duration::from_secs(301)).await;
+                tokio::time::advance(Duration::from_secs(301)).await;
                 tested.store.forget_scan(&file.checksum);
             }
             tested.overwrite(file, &[b"wrong", &content[5..]].concat());
