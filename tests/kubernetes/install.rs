@@ -173,7 +173,8 @@ async fn one_node_keeps_its_crates_when_it_is_uninstalled(release: &Release) {
     let (package, token) = (Package::new("precious", "1.0.0"), release.token());
     release.publish(&package).await;
 
-    release.run("helm uninstall crates --wait --cascade foreground").await;
+    // Helm 4's default way to wait has races with foreground deletion: helm/helm#31766.
+    release.run("helm uninstall crates --wait=legacy --cascade foreground").await;
     release.install_one_node().await;
     release.assert_has(&package).await;
     assert!(release.token() == token, "the first token has changed");
