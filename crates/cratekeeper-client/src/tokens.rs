@@ -4,6 +4,7 @@ use anyhow::bail;
 use clap::{Args, Subcommand};
 use cratekeeper_api::{IssuedToken, NewToken, TokenList};
 use cratekeeper_base::now_ms;
+use cratekeeper_domain::Scope;
 
 use super::Global;
 use super::expiry::Expiry;
@@ -98,9 +99,8 @@ async fn create(arguments: CreateArguments, global: &Global) -> anyhow::Result<(
         note(format!("token {} of {login}{limit}; it is not shown again:", issued.id));
         line(issued.token);
     })?;
-    let is_sbom = |scope: &String| scope == "sbom";
-    if new.scopes.iter().any(is_sbom)
-        && new.scopes.iter().all(|it| is_sbom(it) || it.starts_with("read"))
+    if Scope::parse_all(new.scopes.iter().map(String::as_str))
+        .is_ok_and(|it| Scope::are_of_worker(&it))
     {
         note(
             "This token is for `sbom worker`: retention ignores its pulls. `sbom upload` does not need the scope `sbom`",

@@ -18,7 +18,7 @@ use super::Downloads;
 use super::known::{CURRENT_FOR, KnownRecords, day_number, milliseconds, time_of};
 use super::record::Counts;
 use super::stored_uses::{ExistingReleases, FoldedUses};
-use super::use_table::{UseKey, UseTable, entries_of};
+use super::use_table::{UseKey, UseTable};
 
 /// A longer pause may be a wrong clock. Shorter ones can happen every week.
 const SHORT_PAUSE_DAYS_MAX: usize = 6;
@@ -171,14 +171,21 @@ impl LastUses {
         self.unknown = Some(UnknownUses::UnreadRecords);
     }
 
-    /// Also a use for which this node had no space counts.
-    fn add_waiting(&mut self, waiting: &[Counts]) {
+    /// Adds the uses that are not folded yet, for the packages whose IDs begin with `prefix`.
+    fn with_recent(mut self, prefix: &str, known: &KnownRecords, waiting: &[Counts]) -> LastUses {
+        for (date, record) in known.records() {
+            if !self.is_folded(day_number(date)) {
+                self.recent.add_record(day_number(date), &record.counts, prefix);
+            }
+        }
         for counts in waiting {
             self.recent.add_counts(self.today, counts);
+            // Also a use for which this node had no space counts.
             if counts.lacks_some {
                 self.add_gap(self.today, UseGap::LostDay);
             }
         }
+        self
     }
 
     fn is_folded(&self, day: u32) -> bool {
@@ -214,36 +221,20 @@ impl Downloads {
         complete: impl FnOnce(LastUses) -> LastUses,
     ) -> LastUses {
         let (known, waiting) = self.all(Counts::clone);
-        let mut uses = complete(LastUses::new(self.stored_uses.folded(), &known, now));
+        let uses = complete(LastUses::new(self.stored_uses.folded(), &known, now));
         let mut failed = uses.clone();
         failed.give_up();
 
-        let adding = spawn_blocking(move || {
-            for (date, record) in known.records() {
-                if !uses.is_folded(day_number(date)) {
-                    uses.recent.add_record(day_number(date), &record.counts);
-                }
-            }
-            uses.add_waiting(&waiting);
-            uses
-        });
+        let adding = spawn_blocking(move || uses.with_recent("", &known, &waiting));
         adding.await.unwrap_or(failed)
     }
 
-    /// Like [`Downloads::last_uses`], but knows only the releases of one package. Unpacks a part of some records, which takes a moment.
+    /// Like [`Downloads::last_uses`], but knows only one package, and those below it. Unpacks a part of some records, which takes a moment.
     pub fn last_uses_of(&self, cluster: &Cluster, package: &PackageId) -> LastUses {
-        let (id, now) = (package.as_str(), time_of(cluster.time_ms()));
-        let (known, waiting) = self.all_of(id);
-        let mut uses = LastUses::new(self.stored_uses.folded(), &known, now).with_history(cluster);
-
-        for (date, record) in known.records() {
-            let day = day_number(date);
-            if !uses.is_folded(day) {
-                uses.recent.add(entries_of(id, &record.counts.find(id), day));
-            }
-        }
-        uses.add_waiting(&waiting);
-        uses
+        let (prefix, now) = (package.as_str(), time_of(cluster.time_ms()));
+        let (known, waiting) = self.all(|counts| counts.starting_with(prefix));
+        let uses = LastUses::new(self.stored_uses.folded(), &known, now).with_history(cluster);
+        uses.with_recent(prefix, &known, &waiting)
     }
 
     /// Returns [`LastUses::unknown`], and is cheap.

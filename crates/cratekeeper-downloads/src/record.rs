@@ -138,7 +138,7 @@ impl Counts {
 
     /// Marks these versions as used. Adds no numbers, because their nodes may repeat them.
     pub(super) fn mark_used(&mut self, others: &PackedCounts) {
-        others.for_each_package(|package, versions| {
+        others.for_each_package("", |package, versions| {
             for (version, _) in counts_in(versions) {
                 self.add(package, version, Count::default());
             }
@@ -181,6 +181,12 @@ impl Counts {
         let accounts = self.by_account(package).into_iter();
         let accounts = accounts.map(|(login, it)| (format!("{package}{BY}{login}"), it));
         Counts { packages: found.into_iter().chain(accounts).collect(), ..*self }
+    }
+
+    pub(super) fn starting_with(&self, prefix: &str) -> Counts {
+        let found =
+            self.packages.range(prefix.to_owned()..).take_while(|(id, _)| id.starts_with(prefix));
+        Counts { packages: found.map(|(id, it)| (id.clone(), it.clone())).collect(), ..*self }
     }
 
     pub(super) fn packages(&self) -> impl Iterator<Item = (&String, &Versions)> {
@@ -256,7 +262,7 @@ impl PackedCounts {
     }
 
     pub(super) fn find(&self, package: &str) -> Versions {
-        let block = self.blocks_from(package).first();
+        let block = self.blocks_with(package).first();
         block.map_or_else(Versions::new, |block| find(&block.text, package))
     }
 
@@ -264,27 +270,25 @@ impl PackedCounts {
     pub(super) fn by_account(&self, package: &str) -> Vec<(String, Versions)> {
         let first = format!("{package}{BY}");
         let mut accounts = Vec::new();
-        for block in self.blocks_from(&first) {
+        for block in self.blocks_with(&first) {
             let text = text_of(&block.text).unwrap_or_default();
             let lines = text.lines().filter_map(|line| line.strip_prefix(&first));
             let lines = lines.filter_map(|line| line.split_once(' '));
             accounts.extend(lines.filter_map(|(login, it)| Some((login.to_owned(), parse(it)?))));
-            if !block.last.starts_with(&first) {
-                break;
-            }
         }
         accounts
     }
 
-    /// Returns the blocks from the one that can contain this line.
-    fn blocks_from(&self, line: &str) -> &[Block] {
-        let place = self.0.partition_point(|block| block.last.as_str() < line);
-        self.0.get(place..).unwrap_or_default()
+    /// Returns the blocks that can contain lines with this prefix.
+    fn blocks_with(&self, prefix: &str) -> &[Block] {
+        let later = &self.0[self.0.partition_point(|block| block.last.as_str() < prefix)..];
+        let inside = later.partition_point(|block| block.last.starts_with(prefix));
+        later.get(..=inside).unwrap_or(later)
     }
 
-    /// See [`for_each_package`].
-    pub(super) fn for_each_package(&self, mut add: impl FnMut(&str, &str)) {
-        for block in &*self.0 {
+    /// Like [`for_each_package`], but unpacks only the blocks with IDs that begin with `prefix`. These can contain other packages, too.
+    pub(super) fn for_each_package(&self, prefix: &str, mut add: impl FnMut(&str, &str)) {
+        for block in self.blocks_with(prefix) {
             for_each_package(&block.text, &mut add);
         }
     }
@@ -473,7 +477,7 @@ mod tests {
         }
         assert_eq!(packed.by_account("anvils-core"), alice);
         let mut sum = 0;
-        packed.for_each_package(|_, versions| {
+        packed.for_each_package("", |_, versions| {
             sum += counts_in(versions).map(|(_, it)| it.all).sum::<u64>();
         });
         assert_eq!(sum, 10_001);
@@ -548,7 +552,7 @@ mod tests {
         let packed = PackedCounts::new(&content.counts).unwrap();
         assert!(packed.0.len() > 10);
         let mut packages = 0;
-        packed.for_each_package(|package, versions| {
+        packed.for_each_package("", |package, versions| {
             packages += 1;
             if packages % 500 == 1 || package.starts_with("image:") {
                 let found = packed.find(package);
@@ -557,6 +561,15 @@ mod tests {
             }
         });
         assert_eq!(packages, content.counts.packages.len());
+        for prefix in ["some-crate-1", "some-crate-9999", "z"] {
+            let (mut found, mut unpacked) = (0, 0);
+            packed.for_each_package(prefix, |package, _| {
+                found += usize::from(package.starts_with(prefix));
+                unpacked += 1;
+            });
+            assert_eq!(found, content.counts.starting_with(prefix).packages.len(), "{prefix}");
+            assert!(unpacked < packages / 3, "{prefix}");
+        }
         for missing in ["a", "some-crate", "some-crate-10000", "z"] {
             assert!(packed.find(missing).is_empty(), "{missing}");
         }

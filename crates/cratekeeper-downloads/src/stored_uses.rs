@@ -168,7 +168,7 @@ impl FoldedUses {
         for (date, record) in known.records() {
             let day = day_number(date);
             if day <= last && !self.span.includes(day + REPEATED_DAYS, today) {
-                self.table.add_record(day, &record.counts);
+                self.table.add_record(day, &record.counts, "");
             }
         }
         self.table.limit_to(today);

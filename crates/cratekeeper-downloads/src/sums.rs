@@ -40,7 +40,7 @@ impl Sums {
             part.is_some_and(|part| day <= part.through)
         };
         for (day, record) in known.records() {
-            record.counts.for_each_package(|package, versions| {
+            record.counts.for_each_package("", |package, versions| {
                 let count = sum(versions);
                 add(&mut recent, package, count);
                 if !is_in_total(day, package) {

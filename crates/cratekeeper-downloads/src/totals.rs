@@ -194,7 +194,7 @@ impl Part {
         let mut counts = before.map(|(_, counts)| counts).unwrap_or_default();
         counts.lacks_some |= known.lacks_some(through, newest);
         for (_, record) in days {
-            record.counts.for_each_package(|package, versions| {
+            record.counts.for_each_package("", |package, versions| {
                 if place_of(package) == place {
                     for (version, count) in counts_in(versions) {
                         add(&mut counts, package, version, count);

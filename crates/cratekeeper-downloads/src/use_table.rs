@@ -50,9 +50,9 @@ impl UseTable {
         })
     }
 
-    pub(super) fn add_record(&mut self, day: u32, counts: &PackedCounts) {
+    pub(super) fn add_record(&mut self, day: u32, counts: &PackedCounts, prefix: &str) {
         let mut all = Vec::new();
-        counts.for_each_package(|package, versions| {
+        counts.for_each_package(prefix, |package, versions| {
             all.extend(entries(package, counts_in(versions), day));
         });
         self.add(all);
@@ -107,7 +107,7 @@ pub(super) fn key_of(package: &str, release: &str) -> u64 {
     u64::from_be_bytes(first) & !DAY_MASK
 }
 
-pub(super) fn entries_of(package: &str, versions: &Versions, day: u32) -> Vec<u64> {
+fn entries_of(package: &str, versions: &Versions, day: u32) -> Vec<u64> {
     entries(package, versions.iter().map(|(release, count)| (release.as_str(), *count)), day)
 }
 

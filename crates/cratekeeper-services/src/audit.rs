@@ -4,6 +4,7 @@ pub mod dismissals;
 mod expected;
 pub mod findings;
 pub mod gaps;
+pub mod lists;
 pub mod own;
 pub mod problems;
 pub mod refusals;

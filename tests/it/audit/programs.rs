@@ -2,12 +2,12 @@
 
 use std::fs;
 
-use cratekeeper_tests::{OsvReport, Tar, Visitor, wait_until};
+use cratekeeper_tests::{ImageContent, OsvReport, Tar, Visitor, cyclonedx, wait_until};
 use serde_json::json;
 use tokio::process::Command;
 
 use super::worker::{has_syft, start_worker};
-use super::{Registry, image_of_layers, settled_audit};
+use super::{Registry, image_of, image_of_layers, settled_audit};
 
 const SITE: &str = "usr/local/lib/python3.12/site-packages";
 const LOCK: &str = "[[package]]\nname = 'api'\nversion = '1.0.0'\n";
@@ -107,4 +107,28 @@ async fn a_file_without_indirect_dependencies_passes_but_is_not_clean() {
     let overview = admin.get("/api/v1/audit/overview").await.json();
     assert_eq!(overview["packages"][0]["verdict"], "unchecked", "{overview}");
     assert_eq!(overview["releases"]["unchecked"], 0, "it would fail the gate of a team");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_platform_without_indirect_dependencies_keeps_an_image_from_being_clean() {
+    let registry = Registry::start(1).await;
+    registry.osv.add(OsvReport::distribution("Debian:99", "CVE-2020-9", "zlib", None, "low"));
+    let admin = registry.cluster.admin();
+    let [listed, other] = ["amd64", "arm64"].map(|text| image_of(&[("platform", text)]));
+    registry.push("shop", "1", &ImageContent::index(vec![listed.clone(), other])).await;
+    registry.store_as_worker("shop", &listed, &cyclonedx(&["pkg:npm/harmless@1.0.0"])).await;
+
+    let file = registry.write("requirements.txt", "flask==3.0.0\n");
+    let scan = json!({"bomFormat": "CycloneDX", "components": [
+        {"type": "operating-system", "name": "debian", "version": "99"},
+        {"type": "library", "name": "bash", "purl": "pkg:deb/debian/bash@5.2?distro=debian-99&upstream=bash"},
+    ]});
+    let scan = registry.write("scan.cdx.json", &scan.to_string());
+    registry.succeeds(&["sbom", "upload", "image:shop@1", &file, &scan]).await;
+
+    let report = settled_audit(&admin, "image:shop", "1").await;
+    assert_eq!((&report["verdict"], &report["gaps"]), (&json!("unchecked"), &json!([])));
+    let overview = admin.get("/api/v1/audit/overview").await.json();
+    assert_eq!(overview["packages"][0]["verdict"], "unchecked", "{overview}");
+    assert_eq!(overview["releases"]["unchecked"], 0, "{overview}");
 }

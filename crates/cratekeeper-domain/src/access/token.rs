@@ -138,6 +138,12 @@ impl Scope {
         scopes.iter().all(|scope| matches!(scope, Scope::Read | Scope::ReadMatching))
     }
 
+    /// Returns whether these scopes are those of `sbom worker`, which refuses a token with any other.
+    pub fn are_of_worker(scopes: &[Scope]) -> bool {
+        let is_allowed = |it: &Scope| matches!(it, Scope::Read | Scope::ReadMatching | Scope::Sbom);
+        scopes.contains(&Scope::Sbom) && scopes.iter().all(is_allowed)
+    }
+
     pub const ALL: [Scope; 10] = [
         Scope::PublishNew,
         Scope::PublishUpdate,

@@ -29,6 +29,19 @@ pub struct PublicFacts {
     pub is_late_file: bool,
 }
 
+impl<'a, V: ?Sized> MirroredFacts<'a, V> {
+    /// Returns what is known about a version that is not recorded.
+    pub(crate) fn unknown(version: &'a V) -> MirroredFacts<'a, V> {
+        MirroredFacts {
+            version,
+            published_ms: None,
+            removed: false,
+            license: None,
+            public: PublicFacts::default(),
+        }
+    }
+}
+
 // `derive` would require `V: Copy`.
 impl<V: ?Sized> Copy for MirroredFacts<'_, V> {}
 

@@ -11,7 +11,7 @@ use crate::format::{Format, names_version};
 use crate::krate::Version;
 use crate::krate::licenses::are_enough;
 use crate::mirror::denials::PackageDenials;
-use crate::mirror::mirrored_facts::{MirroredFacts, PublicFacts};
+use crate::mirror::mirrored_facts::MirroredFacts;
 use crate::mirror::public_advisory::PublicAdvisory;
 use crate::mirror::rule::{Condition, Effect, Rule};
 
@@ -72,13 +72,7 @@ impl<'a, V: Display + PartialEq + ?Sized> PackagePolicy<'a, V> {
 
     /// Returns the rule that refuses a version as an attack: an administrator's denial, or one against what the upstream has removed.
     pub fn refusing_as_attack(&self, version: &V, removed: bool, now_ms: u64) -> Option<&'a Rule> {
-        let facts = MirroredFacts {
-            version,
-            published_ms: None,
-            removed,
-            license: None,
-            public: PublicFacts::default(),
-        };
+        let facts = MirroredFacts { removed, ..MirroredFacts::unknown(version) };
         let is_against_attacks = |rule: &&Rule| rule.is_denial() || rule.is_about_removals();
         let enforced = self
             .refusing(&facts, now_ms)
@@ -243,6 +237,7 @@ mod tests {
 
     use super::*;
     use crate::limits::DAY_MS;
+    use crate::mirror::mirrored_facts::PublicFacts;
     use crate::test_registry::{crate_condition, rule, version};
     use crate::{Advisory, AdvisoryKind, Policy, Requirement, UpstreamCrateId, UpstreamName};
 

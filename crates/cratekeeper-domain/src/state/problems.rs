@@ -114,7 +114,7 @@ pub fn license_fault(facts: &VersionFacts, policy: &Policy, now_ms: u64) -> Opti
         advisories: Vec::new(),
         parts_of_fixes: Vec::new(),
     };
-    let facts = MirroredFacts { license: Some(license), ..choices::unknown(&facts.version) };
+    let facts = MirroredFacts { license: Some(license), ..MirroredFacts::unknown(&facts.version) };
     let mut refusing = applying.refused_by(&facts, now_ms).into_iter();
     let rule = refusing.find(|name| policy.rules.get(name).is_some_and(Rule::is_about_licenses))?;
     Some(Fault::License { license: license.to_owned(), rule })

@@ -143,6 +143,8 @@ pub fn after_pauses(began_on: u32, mut day: u32, pauses: &[Range<u32>]) -> u32 {
 }
 
 /// Returns a test whether an image is one of the `keep` that were pulled last, either on any day, or on a day without a scan.
+///
+/// Single pulls keep a scan from displacing what runs. [`day_of_scan`] keeps it from protecting every image forever, because all tie.
 fn among_pulled_last(rivals: &[&Candidate], keep: usize) -> impl Fn(&Candidate) -> bool + use<> {
     let scanned_on = day_of_scan(rivals, keep);
     // Of a scan, only the newest stay. They can be running, because a busy day looks the same once older images are gone.

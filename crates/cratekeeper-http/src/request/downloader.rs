@@ -46,11 +46,10 @@ pub(crate) fn is_counted(app: &App, caller: Option<&Caller>) -> bool {
     !caller.is_some_and(|caller| app.cluster.ignores_downloads_by(&caller.account.login))
 }
 
-/// Returns whether the caller pulls images only to list their contents. The worker refuses a token with any other scope.
+/// Returns whether the caller pulls images only to list their contents.
 pub(crate) fn lists_contents(caller: Option<&Caller>) -> bool {
-    let is_of_worker = |it: &Scope| matches!(it, Scope::Read | Scope::ReadMatching | Scope::Sbom);
     let grant = caller.and_then(|caller| caller.authenticate().ok());
-    grant.is_some_and(|it| it.scopes.contains(&Scope::Sbom) && it.scopes.iter().all(is_of_worker))
+    grant.is_some_and(|it| Scope::are_of_worker(&it.scopes))
 }
 
 /// Notes that a client has a version, for recalls and the request log. Never waits.

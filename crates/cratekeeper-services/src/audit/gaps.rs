@@ -156,7 +156,7 @@ impl Gap {
     }
 
     /// Returns whether the publisher's `Cargo.lock` closes the gap. A `FROM scratch` image has nothing else.
-    pub fn needs_only_crates(&self) -> bool {
+    pub(super) fn needs_only_crates(&self) -> bool {
         matches!(self, Gap::RustPrograms(_) | Gap::Empty(Some(SbomOrigin::Worker)))
     }
 

@@ -24,7 +24,7 @@ use crate::app::App;
 use crate::audit::expected::ExpectedNames;
 use crate::audit::findings::{Finding, advisories_of};
 use crate::audit::gaps::Gap;
-use crate::audit::refusals::refusal_of_crates;
+use crate::audit::refusals::refusal_of_dependency;
 use crate::audit::verdict::{Concern, Dependencies, hash};
 use crate::releases::needs::needs_of;
 
@@ -246,7 +246,7 @@ impl<'a> Examiner<'a> {
         Concern { problem, component, findings }
     }
 
-    /// Adds a finding if the mirror refuses all versions that match as attacks, unless an advisory about malware explains that.
+    /// Adds a finding if the mirror refuses all versions that match as attacks.
     fn concern_about(
         &self,
         key: &Requirement,
@@ -254,10 +254,9 @@ impl<'a> Examiner<'a> {
     ) -> Result<Option<Concern>, ReadError> {
         let problem = self.problem_of(dependency)?;
         let refusal = match &source_of(self.app, dependency) {
-            Some(source @ StreamId::Upstream(krate))
-                if !problem.as_ref().is_some_and(Problem::is_malware) =>
-            {
-                refusal_of_crates(self.app, krate, &self.choices(source)?.matching(dependency))?
+            Some(source @ StreamId::Upstream(krate)) => {
+                let versions = self.choices(source)?.matching(dependency);
+                refusal_of_dependency(self.app, krate, &versions, problem.as_ref())?
             }
             _ => None,
         };

@@ -1,10 +1,13 @@
 //! What a mirror refuses as an attack is a finding. A build with a warm cache never asks the mirror, and an advisory can take hours.
+//! Once a report about malware explains a refusal, only the report counts.
 
 use std::sync::Arc;
 
 use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{CRATES_IO, Format, PublicAdvisory, StreamId, UpstreamCrateId, Version};
+use cratekeeper_domain::{
+    CRATES_IO, Format, Problem, PublicAdvisory, StreamId, UpstreamCrateId, Version,
+};
 use cratekeeper_formats::sbom::Component;
 
 use super::findings::Finding;
@@ -20,7 +23,32 @@ impl Default for RemovedVersions {
 }
 
 /// Returns the finding if a mirror refuses a public component, because an administrator has denied it, or its upstream has removed it.
-pub fn refusal_of(app: &App, component: &Component) -> Result<Option<Finding>, ReadError> {
+/// `reports` are the advisories that affect it.
+pub fn refusal_of<'a>(
+    app: &App,
+    component: &Component,
+    mut reports: impl Iterator<Item = &'a PublicAdvisory>,
+) -> Result<Option<Finding>, ReadError> {
+    if reports.any(PublicAdvisory::is_malware) {
+        return Ok(None);
+    }
+    refusal_of_component(app, component)
+}
+
+/// Like [`refusal_of`], for a dependency with this problem, which `versions` match. Also returns the name of the rule.
+pub(super) fn refusal_of_dependency(
+    app: &App,
+    krate: &UpstreamCrateId,
+    versions: &[Version],
+    problem: Option<&Problem>,
+) -> Result<Option<(String, Finding)>, ReadError> {
+    if problem.is_some_and(Problem::is_malware) {
+        return Ok(None);
+    }
+    refusal_of_crates(app, krate, versions)
+}
+
+fn refusal_of_component(app: &App, component: &Component) -> Result<Option<Finding>, ReadError> {
     let (cluster, name, version) = (&app.cluster, &component.name, component.version.as_str());
     let Some(format) = component.format().filter(|_| !version.is_empty()) else {
         return Ok(None);
@@ -52,7 +80,7 @@ fn refusal_of_crate(app: &App, name: &str, version: Version) -> Result<Option<Fi
 }
 
 /// Returns the name of the rule and the finding for the first of these versions, if the mirror refuses all of them.
-pub(super) fn refusal_of_crates(
+fn refusal_of_crates(
     app: &App,
     krate: &UpstreamCrateId,
     versions: &[Version],

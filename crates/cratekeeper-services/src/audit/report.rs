@@ -110,9 +110,8 @@ pub fn audit(
     for ((package, ..), component) in &public {
         let advisories = advisories_of(osv, component);
         let findings = findings_among(&advisories, component);
-        if !findings.iter().any(Finding::is_malware) {
-            rows.add(package, Vec::from_iter(refusal_of(app, component)?), |_| None);
-        }
+        let refusal = refusal_of(app, component, findings.iter().map(|it| &it.advisory))?;
+        rows.add(package, Vec::from_iter(refusal), |_| None);
         rows.add(package, findings, |remaining| {
             advised_version(&advisories, component, |finding| {
                 dismissals.covering(finding).is_some()

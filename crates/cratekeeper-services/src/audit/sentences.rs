@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_api::{self as api, AuditReport, AuditedPackage, Upgrade};
+use cratekeeper_domain::PublicAdvisory;
 use cratekeeper_domain::words::{counted, plural, some_of};
 
 use super::findings::{Finding, Fold};
@@ -28,7 +29,7 @@ pub(super) fn notes(counts: &Counts) -> impl Iterator<Item = String> {
 
 /// Returns why the mirror refuses packages. Their IDs lead to no report.
 pub(super) fn refusals(report: &AuditReport) -> Vec<String> {
-    let refused = report.upgrades.iter().flat_map(|it| &it.findings).filter(|it| it.url.is_empty());
+    let refused = report.upgrades.iter().flat_map(|it| &it.findings).filter(|it| is_refusal(it));
     let sentence = |it: &api::Finding| {
         format!(
             "The mirror refuses {} {}, because {}.",
@@ -41,7 +42,11 @@ pub(super) fn refusals(report: &AuditReport) -> Vec<String> {
 }
 
 fn is_refused(upgrade: &&Upgrade) -> bool {
-    upgrade.findings.iter().any(|it| it.url.is_empty())
+    upgrade.findings.iter().any(is_refusal)
+}
+
+fn is_refusal(finding: &api::Finding) -> bool {
+    PublicAdvisory::names_refusal(&finding.advisory)
 }
 
 /// `hint` says where to find the names that do not fit.

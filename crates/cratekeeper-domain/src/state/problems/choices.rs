@@ -6,9 +6,7 @@ use super::{Fault, Problem};
 use crate::checksum::Checksum;
 use crate::krate::requirement::first_match;
 use crate::krate::{Dependency, Version};
-use crate::mirror::{
-    AdvisoryVersion, CratePolicy, MirroredFacts, PolicyVerdict, PublicAdvisory, PublicFacts,
-};
+use crate::mirror::{AdvisoryVersion, CratePolicy, MirroredFacts, PolicyVerdict, PublicAdvisory};
 use crate::name::UpstreamCrateId;
 use crate::state::mirror::policy::Policy;
 use crate::state::mirror::upstream::UpstreamCrate;
@@ -76,7 +74,7 @@ impl Choices {
         versions.reverse();
 
         // Exceptions for single versions do not matter if no build has needed one.
-        let open = judge.open(&unknown(&Version::FIRST)).into_iter();
+        let open = judge.open(&MirroredFacts::unknown(&Version::FIRST)).into_iter();
         let unrecorded = open.filter(|_| recorded.is_none()).cloned().collect();
         Choices {
             versions,
@@ -265,7 +263,7 @@ impl<'a> Judge<'a> {
     }
 
     fn bounds(&self) -> Vec<AdvisoryVersion> {
-        let open = self.open(&unknown(&Version::FIRST));
+        let open = self.open(&MirroredFacts::unknown(&Version::FIRST));
         let bounds = open
             .iter()
             .flat_map(|it| it.fixes())
@@ -275,12 +273,13 @@ impl<'a> Judge<'a> {
 
     /// Returns the first versions after each vulnerability that have no other fault.
     fn fixes(&self) -> Vec<Version> {
-        let open = self.open(&unknown(&Version::FIRST)).into_iter();
+        let open = self.open(&MirroredFacts::unknown(&Version::FIRST)).into_iter();
         let named = open.flat_map(PublicAdvisory::fixes);
         let mut fixes = Vec::from_iter(named.filter_map(|it| Version::parse(&it.to_string()).ok()));
         // Versions before a vulnerability do not fix it.
-        fixes
-            .retain(|it| *it != Version::FIRST && self.choice(&unknown(it), false).fault.is_none());
+        fixes.retain(|it| {
+            *it != Version::FIRST && self.choice(&MirroredFacts::unknown(it), false).fault.is_none()
+        });
         fixes.sort();
         fixes.dedup();
         fixes
@@ -301,17 +300,6 @@ fn sample_versions(requirement: &VersionReq) -> Vec<Version> {
     let parsed = later.iter().flat_map(|it| Version::parse(&format!("{}.{}.{}", it.0, it.1, it.2)));
     let matching = parsed.filter(|version| requirement.matches(version.semver()));
     [first].into_iter().chain(matching).collect()
-}
-
-/// What is known about a version that is not recorded.
-pub(super) fn unknown(version: &Version) -> MirroredFacts<'_> {
-    MirroredFacts {
-        version,
-        published_ms: None,
-        removed: false,
-        license: None,
-        public: PublicFacts::default(),
-    }
 }
 
 /// Returns the fault of a version that these advisories affect.

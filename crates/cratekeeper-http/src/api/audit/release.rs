@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use cratekeeper_base::with_causes;
 use cratekeeper_domain::{PackageId, SbomOrigin};
 use cratekeeper_formats::krate::packaged_lock::PackagedLock;
-use cratekeeper_formats::sbom::Sbom;
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::gaps::Gap;
+use cratekeeper_services::audit::lists::{ListFacts, ListPair};
 use cratekeeper_services::audit::report::Contents;
 use cratekeeper_services::audit::sboms::lock_files::load_lock;
 use cratekeeper_services::audit::sboms::objects::load;
@@ -25,32 +25,6 @@ const ALL_PROGRAMS: &str = "The publisher's SBOM counts for all Rust programs in
 const LIBRARY: &str = "The users of a library choose the versions of its dependencies. So only direct dependencies count, and only if all matching versions have an advisory.";
 const PROGRAM: &str =
     "The SBOM is the `Cargo.lock` in the crate, which `cargo install` uses only with `--locked`.";
-
-/// What the verdict needs of one list.
-#[derive(Clone, Default)]
-struct ListFacts {
-    gaps: Vec<Gap>,
-    names_system: bool,
-    explains_programs: bool,
-    knows_programs: bool,
-    is_partial: bool,
-}
-
-impl ListFacts {
-    fn new(list: &Sbom, origin: SbomOrigin) -> ListFacts {
-        ListFacts {
-            gaps: Gap::in_list(list, Some(origin)),
-            names_system: !list.systems().is_empty(),
-            explains_programs: list.explains_programs(),
-            knows_programs: list.programs().is_some(),
-            is_partial: list.is_partial(),
-        }
-    }
-
-    fn unread(gap: Gap) -> ListFacts {
-        ListFacts { gaps: vec![gap], ..ListFacts::default() }
-    }
-}
 
 /// Joins the lists of a version, or those of all platforms of an image.
 pub(super) async fn contents(
@@ -73,49 +47,49 @@ pub(super) async fn contents(
             worker_runs = Some(Workers::running(app).await.can_read(app, &image));
         }
 
-        let (mut worker, mut publisher) = (ListFacts::default(), ListFacts::default());
+        let (mut worker, mut publisher) = (None, None);
         for (origin, stored) in sboms.lists() {
             let object = stored.list;
             let packages = loaded.entry(origin).or_default();
             let facts = match read.get(&(object.checksum, origin)) {
                 Some(known) => known.clone(),
-                None if *packages > AUDITED_PACKAGES_MAX => ListFacts::unread(Gap::TooManyPackages),
+                None if *packages > AUDITED_PACKAGES_MAX => {
+                    ListFacts::from_unread(Gap::TooManyPackages)
+                }
                 None => match load(&app.store, object).await {
                     Ok(list) => {
-                        let facts = ListFacts::new(&list, origin);
+                        let facts = ListFacts::new(&list, Gap::in_list(&list, Some(origin)));
                         *packages += list.packages();
                         contents.list.merge(list);
                         facts
                     }
                     Err(error) => {
                         tracing::warn!(%id, ?error, "cannot read a list of contents");
-                        ListFacts::unread(Gap::Unreadable(origin))
+                        ListFacts::from_unread(Gap::Unreadable(origin))
                     }
                 },
             };
             read.insert((object.checksum, origin), facts.clone());
-            *(if origin == SbomOrigin::Worker { &mut worker } else { &mut publisher }) = facts;
+            *(if origin == SbomOrigin::Worker { &mut worker } else { &mut publisher }) =
+                Some(facts);
         }
-        let has_programs = worker.gaps.iter().any(|it| matches!(it, Gap::RustPrograms(_)));
-        contents
-            .notes
-            .extend((has_programs && publisher.explains_programs).then_some(ALL_PROGRAMS));
-        worker.gaps.retain(|gap| !(publisher.explains_programs && gap.needs_only_crates()));
-        contents.is_partial |= publisher.is_partial && sboms.worker.is_none();
+        let pair = ListPair { worker: worker.as_ref(), publisher: publisher.as_ref() };
+        contents.notes.extend(pair.explains_programs().then_some(ALL_PROGRAMS));
+        contents.is_partial |= pair.is_partial();
 
         let is_awaited = worker_runs == Some(true);
         let lack = if part.is_present {
-            Gap::of_release(&sboms, part.is_container, is_awaited, publisher.names_system)
+            Gap::of_release(&sboms, part.is_container, is_awaited, pair.names_system())
         } else {
             Some(Gap::NoManifest)
         };
-        contents.notes.extend(match (&sboms.worker, &sboms.publisher) {
-            (Some(_), None) if worker.knows_programs => Some(NO_PUBLISHER_LIST),
+        contents.notes.extend(match (pair.worker, pair.publisher) {
+            (Some(list), None) if list.knows_programs => Some(NO_PUBLISHER_LIST),
             (Some(_), None) => Some(OLD_WORKER_LIST),
             (None, Some(_)) if part.is_container && lack.is_none() => Some(NO_WORKER_LIST),
             _ => None,
         });
-        for gap in lack.iter().chain(&worker.gaps).chain(&publisher.gaps) {
+        for gap in lack.iter().chain(pair.gaps()) {
             contents.gaps.push(gap.to_api(part.platform.as_deref()));
         }
     }

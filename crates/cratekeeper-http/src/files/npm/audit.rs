@@ -150,7 +150,7 @@ fn answer(
     Ok(findings.render())
 }
 
-/// Includes the mirror's refusals of these versions, unless a report about malware explains them.
+/// Includes the mirror's refusals of these versions.
 fn advisories_about<'a>(
     app: &App,
     name: &str,
@@ -159,9 +159,9 @@ fn advisories_about<'a>(
     let reported = app.mirrors.osv.about_name(Format::Npm, name);
     let mut refusals = Vec::new();
     for version in versions {
-        let is_malware = reported.iter().any(|it| it.is_malware() && it.affects(version));
-        if !is_malware && refusals.len() < REFUSALS_MAX {
-            let refusal = refusal_of(app, &Component::of(Format::Npm, name, version))?;
+        if refusals.len() < REFUSALS_MAX {
+            let reports = reported.iter().filter(|it| it.affects(version));
+            let refusal = refusal_of(app, &Component::of(Format::Npm, name, version), reports)?;
             refusals.extend(refusal.map(|it| it.advisory));
         }
     }

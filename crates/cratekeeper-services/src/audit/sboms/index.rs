@@ -14,6 +14,7 @@ use cratekeeper_formats::sbom::{Component, Sbom};
 use super::Sboms;
 use crate::audit::expected::{ExpectedNames, NameHash};
 use crate::audit::gaps::{Gap, section_of};
+use crate::audit::lists::ListFacts;
 
 /// Maximum numbers of distinct components, and of the entries of all lists. They need about 350 and 200 MB. Further lists stay unread.
 const COMPONENTS_MAX: usize = 1_000_000;
@@ -55,12 +56,9 @@ pub(super) struct Row(Box<[u8]>);
 
 pub(super) struct IndexedList {
     pub(super) row: Row,
-    pub(super) gaps: Vec<Gap>,
+    pub(super) facts: ListFacts,
     pub(super) sections: Vec<Section>,
-    pub(super) names_system: bool,
     pub(super) has_guesses: bool,
-    pub(super) explains_programs: bool,
-    pub(super) is_partial: bool,
     local_crates: Box<[NameHash]>,
 }
 
@@ -213,13 +211,10 @@ impl Index {
         let sections = BTreeSet::from_iter(numbers.iter().filter_map(|it| self.section(*it)));
         let unchecked = numbers.iter().map(|it| self.components[*it].is_unchecked);
         IndexedList {
-            gaps: Gap::in_list_with(list, origin, unchecked),
+            facts: ListFacts::new(list, Gap::in_list_with(list, origin, unchecked)),
             row: Row::new(numbers),
             sections: Vec::from_iter(sections),
             has_guesses: list.components().any(Component::is_guess),
-            explains_programs: list.explains_programs(),
-            is_partial: list.is_partial(),
-            names_system: !list.systems().is_empty(),
             local_crates: list.local_crates().iter().map(|it| NameHash::new(&it.name)).collect(),
         }
     }

@@ -8,8 +8,8 @@ use cratekeeper_domain::{AdvisoryVersion, Checksum, Ecosystem, PackageId, Stream
 use cratekeeper_formats::krate::packaged_lock::PackagedLock;
 use cratekeeper_formats::sbom::Component;
 
-use super::index::{Index, IndexedList, Row, Section};
-use super::usage::{Basis, Usage, UsedPackage, advisories_and_policy};
+use super::index::{Index, Row, Section};
+use super::usage::{Basis, ReleaseLists, Usage, UsedPackage, advisories_and_policy};
 use crate::app::App;
 use crate::audit::findings::{Finding, Fold, advisories_of, findings_among};
 use crate::audit::gaps::Gap;
@@ -99,21 +99,22 @@ fn tarball_to_audit(
 }
 
 /// Like [`Usage::lists_of`], for such a tarball.
-fn lists_in(index: &Index, tarball: Tarball) -> (Vec<&IndexedList>, Option<String>) {
-    match index.crates.get(&tarball.checksum) {
-        Some(PackagedLock::List(list)) => (vec![list], list.gaps.first().map(Gap::to_string)),
+fn lists_in(index: &Index, tarball: Tarball) -> ReleaseLists<'_> {
+    let (lists, gap) = match index.crates.get(&tarball.checksum) {
+        Some(PackagedLock::List(list)) => {
+            (vec![&**list], list.facts.gaps.first().map(Gap::to_string))
+        }
         Some(other) => (Vec::new(), Gap::of_lock(other).map(|it| it.to_string())),
         None => (Vec::new(), Some(UNREAD_CRATE.to_owned())),
-    }
+    };
+    ReleaseLists { lists, gap, is_partial: false }
 }
 
 impl Comparison {
-    /// Returns a copy whose findings include the refusal, unless an advisory about malware explains it.
+    /// Returns a copy whose findings include the refusal.
     fn with_refusal(&self) -> Comparison {
         let mut copy = self.clone();
-        if let Some(Some(refusal)) = &self.refusal
-            && !self.findings.iter().any(|it| it.is_malware())
-        {
+        if let Some(Some(refusal)) = &self.refusal {
             copy.findings = self.findings.iter().chain([refusal]).cloned().collect();
         }
         copy
@@ -154,7 +155,7 @@ impl Survey {
             let mut releases = Vec::with_capacity(used.in_use.len());
             for (release, direct) in used.in_use.iter().zip(dependencies) {
                 let tarball = tarball_to_audit(app, id, release)?;
-                let (lists, mut gap) = match tarball {
+                let ReleaseLists { lists, mut gap, is_partial } = match tarball {
                     Some(packaged) => lists_in(&index, packaged),
                     None => usage.lists_of(app, &index, id, release)?,
                 };
@@ -172,7 +173,6 @@ impl Survey {
                     stored_ecosystems.extend(tarball.is_none().then_some(section.0));
                 }
 
-                let is_partial = !lists.is_empty() && lists.iter().all(|it| it.is_partial);
                 contents.push(lists);
                 releases.push(SurveyedRelease {
                     name: release.tag.as_ref().unwrap_or(&release.name).clone(),
@@ -281,7 +281,8 @@ fn add_refusals(app: &App, basis: Basis, comparisons: &mut Comparisons) -> Resul
     let last = app.audit.sboms.survey.read().basis;
     let is_outdated = (last.as_of_ms, last.examined_with) != (basis.as_of_ms, basis.examined_with);
     for known in comparisons.iter_mut().flatten().filter(|it| is_outdated || it.refusal.is_none()) {
-        known.refusal = Some(refusal_of(app, &known.component)?.map(Arc::new));
+        let reports = known.findings.iter().map(|it| &it.advisory);
+        known.refusal = Some(refusal_of(app, &known.component, reports)?.map(Arc::new));
     }
     Ok(())
 }

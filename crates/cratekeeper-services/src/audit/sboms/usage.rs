@@ -11,6 +11,7 @@ use super::index::{Index, IndexedList};
 use super::workers::Workers;
 use crate::app::App;
 use crate::audit::gaps::Gap;
+use crate::audit::lists::ListPair;
 use crate::audit::problems::Examiner;
 use crate::audit::verdict::{Dependencies, hash};
 use crate::releases::in_use::{PackageUse, UsedRelease};
@@ -50,6 +51,15 @@ pub(super) struct UsedPackage {
     pub(super) used: PackageUse,
     /// Those of each release in use that has been examined.
     pub(super) dependencies: Vec<Arc<Dependencies>>,
+}
+
+/// The lists of a release that the index has.
+#[derive(Default)]
+pub(super) struct ReleaseLists<'a> {
+    pub(super) lists: Vec<&'a IndexedList>,
+    /// A sentence about the first gap that they leave.
+    pub(super) gap: Option<String>,
+    pub(super) is_partial: bool,
 }
 
 impl Usage {
@@ -118,40 +128,34 @@ impl Usage {
         parts
     }
 
-    /// Returns the lists of a release that the index has, and a sentence about the first gap that they leave.
     pub(super) fn lists_of<'a>(
         &self,
         app: &App,
         index: &'a Index,
         id: &PackageId,
         release: &UsedRelease,
-    ) -> Result<(Vec<&'a IndexedList>, Option<String>), ReadError> {
-        let mut lists = Vec::new();
-        let mut gap: Option<String> = None;
+    ) -> Result<ReleaseLists<'a>, ReadError> {
+        let ReleaseLists { mut lists, mut gap, mut is_partial } = ReleaseLists::default();
         for (part, is_container) in self.parts_of(release) {
             let sboms = app.cluster.sboms(id, &part)?;
-            let mut names_system = false;
-            let uploaded =
-                sboms.publisher.as_ref().map(|it| (it.list.checksum, SbomOrigin::Publisher));
-            let explains_programs = uploaded
-                .and_then(|key| index.lists.get(&key))
-                .is_some_and(|it| it.explains_programs);
-            for (origin, stored) in sboms.lists() {
-                let Some(list) = index.lists.get(&(stored.list.checksum, origin)) else {
-                    gap = gap.or_else(|| Some(UNREAD.to_owned()));
-                    continue;
-                };
-                names_system |= list.names_system;
-                let mut open =
-                    list.gaps.iter().filter(|it| !(explains_programs && it.needs_only_crates()));
-                gap = gap.or_else(|| open.next().map(Gap::to_string));
-                lists.push(list);
+            let indexed = |origin| index.lists.get(&(sboms.of(origin)?.list.checksum, origin));
+            for (origin, _) in sboms.lists() {
+                match indexed(origin) {
+                    Some(list) => lists.push(list),
+                    None => gap = gap.or_else(|| Some(UNREAD.to_owned())),
+                }
             }
+            let facts = |origin| indexed(origin).map(|list| &list.facts);
+            let pair = ListPair {
+                worker: facts(SbomOrigin::Worker),
+                publisher: facts(SbomOrigin::Publisher),
+            };
+            is_partial |= pair.is_partial();
 
             let unlisted = id.image().filter(|_| sboms.worker.is_none());
             let has_worker = unlisted.is_some_and(|image| self.workers.can_read(app, &image));
-            let lack = Gap::of_release(&sboms, is_container, has_worker, names_system);
-            gap = gap.or_else(|| lack.as_ref().map(Gap::to_string));
+            let lack = Gap::of_release(&sboms, is_container, has_worker, pair.names_system());
+            gap = gap.or_else(|| pair.gaps().chain(&lack).next().map(Gap::to_string));
         }
 
         if gap.is_none() && lists.iter().any(|list| list.has_guesses) {
@@ -159,7 +163,7 @@ impl Usage {
             let components = Vec::from_iter(numbers.map(|number| &**index.component(number)));
             gap = Gap::of_guesses(components.into_iter()).map(|it| it.to_string());
         }
-        Ok((lists, gap))
+        Ok(ReleaseLists { lists, gap, is_partial })
     }
 }
 

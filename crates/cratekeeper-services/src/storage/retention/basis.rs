@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::{DAY_MS, FORECAST_DAYS, NOTICE_DAYS, RESTORABLE_DAYS_MIN};
 use cratekeeper_domain::{Format, PackageId, RetentionRules, Storage, day_of, start_of_day};
 use cratekeeper_downloads::LastUses;
@@ -12,7 +11,6 @@ use cratekeeper_formats::retention::{RetentionOutcome, Unit, after_pauses, plan}
 use super::dependencies::{Departure, NEVER};
 use super::inventory::Inventory;
 use crate::app::App;
-use crate::releases::nested::packages_below;
 
 pub(super) struct Basis {
     pub(super) uses: LastUses,
@@ -131,14 +129,6 @@ impl Basis {
         });
         unchanged.last().map_or(start_of_day(self.uses.today), |set| set.applied_at_ms)
     }
-}
-
-/// Returns the last uses that the plan of one package needs.
-pub(super) async fn uses_for(app: &App, id: &PackageId) -> Result<LastUses, ReadError> {
-    if packages_below(&app.cluster, id)?.is_empty() {
-        return Ok(app.downloads.last_uses_of(&app.cluster, id));
-    }
-    Ok(app.downloads.last_uses(&app.cluster).await)
 }
 
 /// Returns the first day on which rules that were applied at this time mark something. Their first day was not a full one.

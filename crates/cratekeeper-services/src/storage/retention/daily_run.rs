@@ -199,17 +199,9 @@ impl<'a> DailyRun<'a> {
         if build_times::add(self.app, id, self.basis, &mut inventory.releases).await.is_err() {
             return Ok(Attempt::Postponed);
         }
-        let mut last_downloads = Vec::new();
-        for (folder, inner) in packages_below(&self.app.cluster, id)? {
-            if step.action == Action::Delete && inventory.marks.contains_key(&folder) {
-                let last = self.last_downloads(&inner).await?.into_values().max();
-                last_downloads.extend(last.map(|day| (folder, day)));
-            }
-        }
-        last_downloads.extend(self.last_downloads(id).await?);
-        // Of several days for one release, the map keeps the last.
-        last_downloads.sort();
-        let last_downloads = BTreeMap::from_iter(last_downloads);
+        let is_deleted =
+            |version: &str| step.action == Action::Delete && inventory.marks.contains_key(version);
+        let last_downloads = self.last_downloads_with_nested(id, is_deleted).await?;
         for release in &mut inventory.releases {
             let late = last_downloads.get(&release.name).copied();
             release.downloaded_on = release.downloaded_on.max(late);
@@ -327,6 +319,23 @@ impl<'a> DailyRun<'a> {
             .into_iter()
             .map(|(release, day)| (release, day.parse().map_or(self.summary.day, |Day(day)| day)));
         Ok(days.collect())
+    }
+
+    /// Like `last_downloads`. For the versions that pass `is_wanted`, it includes the packages below them.
+    async fn last_downloads_with_nested(
+        &self,
+        id: &PackageId,
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> anyhow::Result<BTreeMap<String, u32>> {
+        let mut days = self.last_downloads(id).await?;
+        for (folder, inner) in packages_below(&self.app.cluster, id)? {
+            if is_wanted(&folder)
+                && let Some(day) = self.last_downloads(&inner).await?.into_values().max()
+            {
+                days.entry(folder).and_modify(|last| *last = day.max(*last)).or_insert(day);
+            }
+        }
+        Ok(days)
     }
 
     /// Returns the number of events, or `None` if the package is no longer what was planned.

@@ -13,7 +13,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::sync::Semaphore;
 
-use super::basis::{Basis, Deadline, uses_for};
+use super::basis::{Basis, Deadline};
 use super::build_times;
 use super::dependencies::{Departure, NEVER, Release};
 use super::forecasts::last_forecast;
@@ -21,7 +21,7 @@ use super::inventory::Inventory;
 use super::survey::Forecast;
 use crate::app::App;
 
-/// Maximum number of packages that are planned for people at the same time. Each needs a thread, and all its releases in memory.
+/// Maximum number of plans for people at the same time. Each needs a thread, and all releases of its packages in memory.
 const PLANS_MAX: usize = 2;
 /// Pages must work without the blob storage.
 const BUILD_TIMES_WITHIN: Duration = Duration::from_secs(1);
@@ -67,12 +67,9 @@ pub fn plan<'a>(
         if id.format() == Format::Crate {
             return Ok(Some(Vec::new()));
         }
-        let turn = PLANS.acquire().await;
         let (node, package) = (Arc::clone(app), id.clone());
         let planning = async move {
-            // Held until this is done, even if no one waits for it anymore.
-            let _turn = turn;
-            let uses = uses_for(&node, &package).await?;
+            let uses = node.downloads.last_uses_of(&node.cluster, &package);
             let proposed = forecast.as_ref().and_then(|it| it.proposed.clone());
             let basis = Basis::new(&node, uses, proposed);
             let mut inventory = Inventory::read(&node, &package, &basis)?;
@@ -82,9 +79,17 @@ pub fn plan<'a>(
             let holds = forecast.as_ref().map(|it| it.holds_of(&package));
             Ok(releases(&package, &inventory, &basis, holds.unwrap_or_default()))
         };
-        if_ready(on_own_thread(planning.boxed()).await)
+        if_ready(plan_in_turn(planning.boxed()).await)
     }
     .boxed()
+}
+
+/// Waits for a turn, and holds it until the work has ended, even if no one waits for that anymore.
+pub(super) async fn plan_in_turn<T: Send + 'static>(
+    planning: BoxFuture<'static, anyhow::Result<T>>,
+) -> anyhow::Result<T> {
+    let turn = PLANS.acquire().await;
+    on_own_thread(planning.inspect(move |_| drop(turn)).boxed()).await
 }
 
 /// Returns the day of deletion and the rule for each release whose mark still counts. Starts no pass. `None` means the same as for [`plan`].

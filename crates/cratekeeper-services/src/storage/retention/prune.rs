@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use cratekeeper_api::{PrunePlan, PrunedPackage, PrunedRelease};
-use cratekeeper_base::on_own_thread;
 use cratekeeper_domain::format::prerelease::Prerelease;
 use cratekeeper_domain::{
     Day, Format, PackageId, RetentionRule, RetentionRules, Timestamp, Visibility,
@@ -13,20 +12,17 @@ use cratekeeper_domain::{
 use cratekeeper_formats::retention::{ReleaseFacts, RetentionOutcome, StayReason, Unit, plan};
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use tokio::sync::Semaphore;
 use tokio::task::yield_now;
 
-use super::basis::{Basis, uses_for};
+use super::basis::Basis;
 use super::build_times;
 use super::dependencies::{Departure, Departures, NEVER, Outlines, Protection};
 use super::inventory::Inventory;
+use super::package_plan::plan_in_turn;
 use crate::app::App;
 
 const SEE_FORCE: &str = "(see --force)";
 const NOT_KNOWN: &str = "its last downloads are not known at the moment";
-
-/// Each plan needs a thread, and can read all packages of a format.
-static TURNS: Semaphore = Semaphore::const_new(2);
 
 pub struct PruneRequest {
     /// They have one format, and the caller can see them.
@@ -54,22 +50,17 @@ pub fn prune_plan(
     request: PruneRequest,
 ) -> BoxFuture<'static, anyhow::Result<Option<PrunePlan>>> {
     let app = Arc::clone(app);
-    async move {
-        let turn = TURNS.acquire().await;
-        let planning = async move {
-            let _turn = turn;
-            let uses = match &request.packages[..] {
-                [only] => uses_for(&app, only).await?,
-                _ => app.downloads.last_uses(&app.cluster).await,
-            };
-            let stored = app.cluster.storage().rules().clone();
-            let rules = RetentionRules { rules: vec![request.rule.clone()], ..stored };
-            let basis = Basis::new(&app, uses, Some(Arc::new(rules)));
-            Pruning { app: &app, basis, request }.plan().await
+    let planning = async move {
+        let uses = match &request.packages[..] {
+            [only] => app.downloads.last_uses_of(&app.cluster, only),
+            _ => app.downloads.last_uses(&app.cluster).await,
         };
-        on_own_thread(planning.boxed()).await
-    }
-    .boxed()
+        let stored = app.cluster.storage().rules().clone();
+        let rules = RetentionRules { rules: vec![request.rule.clone()], ..stored };
+        let basis = Basis::new(&app, uses, Some(Arc::new(rules)));
+        Pruning { app: &app, basis, request }.plan().await
+    };
+    plan_in_turn(planning.boxed()).boxed()
 }
 
 impl Pruning<'_> {
