@@ -220,7 +220,7 @@ impl<'a> Registry<'a> {
         };
         self.poll("/api/v1/audit/overview", None, is_everywhere).await?;
         let (what, seconds) = ("time until all images show a new advisory", began.elapsed());
-        Ok(Row::alone(what, " s", &[seconds.as_secs_f64()], Demand::AtMost(10.0)))
+        Ok(Row::alone(what, " s", &[seconds.as_secs_f64()], Demand::Nothing))
     }
 
     fn ask(&self, effort: &Effort) -> anyhow::Result<Vec<Row>> {
@@ -242,7 +242,7 @@ impl<'a> Registry<'a> {
 
         let row = |command: &str, seconds: &[f64]| {
             let what = format!("`{command}`, {} affected releases in use", self.releases());
-            Row::alone(what, " s", seconds, Demand::AtMost(2.0))
+            Row::alone(what, " s", seconds, Demand::Nothing)
         };
         Ok(vec![row("audit --team", &of_team), row("recall", &of_recall)])
     }

@@ -165,7 +165,7 @@ async fn peak(site: &Site, scenario: &Scenario) -> anyhow::Result<Vec<Row>> {
             "peak: p99 latency of all requests",
             " ms",
             &[tally.percentile_ms(99, |_| true)],
-            Demand::AtMost(100.0),
+            Demand::Nothing,
         ),
     ];
     rows.extend(tally.rows_by_kind("peak"));

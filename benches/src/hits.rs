@@ -112,7 +112,7 @@ impl Race<'_> {
         progress(&format!("{protocol}: the node has the PID {}", node.process()?.id()));
 
         let mut rounds = Vec::new();
-        for _ in 0..self.effort.rounds {
+        for _ in 0..self.effort.short_rounds().0 {
             rounds.push((rate(self, node.http, &self.ours)?, rate(self, nginx, &self.theirs)?));
         }
         let what =
@@ -126,11 +126,12 @@ impl Race<'_> {
             headers: vec![("authorization", bearer())],
         };
         let asked: Vec<RepeatedRequest> = paths.iter().map(one).collect();
-        Ok(wrk(address, &asked, CONNECTIONS, self.effort.span, LOAD, self.scratch)?.rate)
+        Ok(wrk(address, &asked, CONNECTIONS, self.effort.short_rounds().1, LOAD, self.scratch)?
+            .rate)
     }
 
     fn http2(&self, address: SocketAddr, paths: &[String]) -> anyhow::Result<f64> {
-        h2load(address, paths, Some(&bearer()), self.effort.span, LOAD, self.scratch)
+        h2load(address, paths, Some(&bearer()), self.effort.short_rounds().1, LOAD, self.scratch)
     }
 }
 

@@ -15,6 +15,7 @@ use super::node::{Nodes, Setup};
 use super::report::{Demand, Row};
 use cratekeeper_bench::synthetic::{Synthetic, token};
 
+pub(crate) const UNCHANGED: &str = "index GET, 304, HTTP/1.1";
 const CRATES: usize = 100;
 const CONNECTIONS: usize = 32;
 const SERVER: Option<&str> = Some("0");
@@ -32,8 +33,9 @@ struct Side {
     http: SocketAddr,
     https: SocketAddr,
     etags: Vec<String>,
-    /// Goal for the ratio of our rate to that of this side with TLS. Without TLS, it is 1.
+    /// Goals for the ratio of our rate to that of this side with TLS, and for 304. Otherwise, it is 1.
     tls_ratio_min: f64,
+    unchanged_ratio_min: f64,
 }
 
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
@@ -98,6 +100,7 @@ impl Release {
             https: self.secure.nodes[0].http,
             etags: copy_files(&self.open, paths, root).await?,
             tls_ratio_min: 1.0,
+            unchanged_ratio_min: 1.0,
         })
     }
 }
@@ -110,6 +113,7 @@ fn nginx_side(nginx: &Nginx, paths: &[String]) -> anyhow::Result<Side> {
         https: nginx.https,
         etags: etags.collect::<anyhow::Result<_>>()?,
         tls_ratio_min: 1.4,
+        unchanged_ratio_min: 0.9,
     })
 }
 
@@ -119,19 +123,33 @@ fn reads(
     sides: &[Side],
     paths: &[String],
 ) -> anyhow::Result<Vec<Row>> {
+    let (_, span) = effort.short_rounds();
     let http1 = |side: &Side, is_conditional: bool| {
         let one = |(path, etag): (&String, &String)| RepeatedRequest {
             path: path.clone(),
             headers: Vec::from_iter(is_conditional.then(|| ("if-none-match", etag.clone()))),
         };
         let asked: Vec<_> = paths.iter().zip(&side.etags).map(one).collect();
-        wrk(side.http, &asked, CONNECTIONS, effort.span, LOAD, scratch).map(|read| read.rate)
+        wrk(side.http, &asked, CONNECTIONS, span, LOAD, scratch).map(|read| read.rate)
     };
-    let http2 = |side: &Side| h2load(side.https, paths, None, effort.span, LOAD, scratch);
+    let http2 = |side: &Side| h2load(side.https, paths, None, span, LOAD, scratch);
 
-    let mut rows = compare(effort, "200, HTTP/1.1", sides, |_| 1.0, |side| http1(side, false))?;
-    rows.extend(compare(effort, "304, HTTP/1.1", sides, |_| 1.0, |side| http1(side, true))?);
-    rows.extend(compare(effort, "200, TLS and HTTP/2", sides, |side| side.tls_ratio_min, http2)?);
+    let mut rows =
+        compare(effort, "index GET, 200, HTTP/1.1", sides, |_| 1.0, |side| http1(side, false))?;
+    rows.extend(compare(
+        effort,
+        UNCHANGED,
+        sides,
+        |side| side.unchanged_ratio_min,
+        |side| http1(side, true),
+    )?);
+    rows.extend(compare(
+        effort,
+        "index GET, 200, TLS and HTTP/2",
+        sides,
+        |side| side.tls_ratio_min,
+        http2,
+    )?);
     Ok(rows)
 }
 
@@ -144,11 +162,12 @@ fn compare(
     rate: impl Fn(&Side) -> anyhow::Result<f64>,
 ) -> anyhow::Result<Vec<Row>> {
     let round = |_| sides.iter().map(&rate).collect();
-    let rounds: Vec<Vec<f64>> = (0..effort.rounds).map(round).collect::<anyhow::Result<_>>()?;
+    let rounds: Vec<Vec<f64>> =
+        (0..effort.short_rounds().0).map(round).collect::<anyhow::Result<_>>()?;
     let row = |(place, side): (usize, &Side)| {
         let pairs: Vec<_> = rounds.iter().map(|rates| (rates[0], rates[place])).collect();
         let demand = Demand::AtLeast(ratio_min(side));
-        Row::paired(format!("index GET, {what}"), "/s", side.name, &pairs, demand)
+        Row::paired(what, "/s", side.name, &pairs, demand)
     };
     Ok(sides.iter().enumerate().skip(1).map(row).collect())
 }

@@ -1,46 +1,76 @@
-//! Kellnr in its default configuration, with SQLite and tarballs in a directory: the baseline for publishing.
+//! Compares one node with Kellnr, which has SQLite and keeps crates in a directory. Both require a token, and have one core.
 
 use std::net::SocketAddr;
 use std::path::Path;
 
+use super::Effort;
 use super::client::Connection;
+use super::load::rate;
+use super::node::{Nodes, Setup};
+use super::private::{SERVER, download_paths, index_paths, publish_crates, read_rate};
 use super::process::{Process, free_address, listening, tool};
+use super::report::{Demand, Row};
+use super::writes::{publish, publishers};
+use cratekeeper_bench::synthetic::token;
 
+const INDEX: &str = "small index files on one node";
+pub(crate) const DOWNLOADS: &str = "crates of 50 KiB on one node";
+pub(crate) const PUBLISHES: &str = "publishes of 10 KiB on one node, 8 clients";
+const PUBLISHERS: usize = 8;
 /// The token of Kellnr's administrator. Not a secret: the server runs only during a measurement.
 const TOKEN: &str = "measuredmeasuredmeasuredmeasured";
 
-pub(crate) struct Kellnr {
-    address: SocketAddr,
-    _process: Process,
+pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
+    let directory = tempfile::tempdir()?;
+    let scratch = directory.path();
+    let (kellnr, _process) = start(scratch).await?;
+    let setup = Setup { nodes: 1, cpus: SERVER, authenticated: true, ..Setup::default() };
+    let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;
+    publish_crates(&mut Connection::open(kellnr, TOKEN).await?).await?;
+    let names = publish_crates(&mut nodes.client(0).await?).await?;
+
+    let row = |what, rounds: &[_]| Row::paired(what, "/s", "Kellnr", rounds, Demand::AtLeast(1.0));
+    let (node, secret, mut rows) = (nodes.nodes[0].http, token(), Vec::new());
+    for (what, ours, theirs) in [
+        (INDEX, index_paths("/index", &names), index_paths("/api/v1/crates", &names)),
+        (
+            DOWNLOADS,
+            download_paths("/api/v1/crates", &names),
+            download_paths("/api/v1/crates/dl", &names),
+        ),
+    ] {
+        let rounds = effort.compare_rates(
+            |span| read_rate(node, &ours, &[("authorization", secret.as_str())], span, scratch),
+            |span| read_rate(kellnr, &theirs, &[("authorization", TOKEN)], span, scratch),
+        )?;
+        rows.push(row(what, &rounds));
+    }
+
+    let ((count, span), mut rounds) = (effort.short_rounds(), Vec::new());
+    for round in 0..count {
+        let ours = publishers(PUBLISHERS, round, async |_| nodes.client(0).await).await?;
+        let theirs =
+            publishers(PUBLISHERS, round, async |_| Connection::open(kellnr, TOKEN).await).await?;
+        rounds.push((rate(ours, span, publish).await?, rate(theirs, span, publish).await?));
+    }
+    rows.push(row(PUBLISHES, &rounds));
+    Ok(rows)
 }
 
-impl Kellnr {
-    /// Starts Kellnr. Returns `None` if it could not be built.
-    pub(crate) async fn start(scratch: &Path) -> anyhow::Result<Option<Kellnr>> {
-        let program = tool("kellnr")?;
-        if !program.exists() {
-            return Ok(None);
-        }
-        let address = free_address()?;
-        let config = scratch.join("kellnr.toml");
-        std::fs::write(
-            &config,
-            format!(
-                "[setup]\nadmin_token = '{TOKEN}'\n[local]\nip = '{}'\nport = {}\n[registry]\ndata_dir = '{}'\n\
-                 [log]\nlevel = 'info'\n",
-                address.ip(),
-                address.port(),
-                scratch.join("kellnr").display()
-            ),
-        )?;
-        let arguments = ["start", "--config", &config.display().to_string()];
-        let log = scratch.join("kellnr.log");
-        let process = Process::start(&program, &arguments, None, &log)?;
-        listening(address).await?;
-        Ok(Some(Kellnr { address, _process: process }))
-    }
+async fn start(scratch: &Path) -> anyhow::Result<(SocketAddr, Process)> {
+    let (address, config) = (free_address()?, scratch.join("kellnr.toml"));
+    let text = format!(
+        "[setup]\nadmin_token = '{TOKEN}'\n[local]\nip = '{}'\nport = {}\n[registry]\ndata_dir = '{}'\nauth_required = true\n\
+         [log]\nlevel = 'info'\n",
+        address.ip(),
+        address.port(),
+        scratch.join("kellnr").display()
+    );
+    std::fs::write(&config, text)?;
 
-    pub(crate) async fn client(&self) -> anyhow::Result<Connection> {
-        Connection::open(self.address, TOKEN).await
-    }
+    let arguments = ["start", "--config", &config.display().to_string()];
+    let process =
+        Process::start(&tool("kellnr")?, &arguments, SERVER, &scratch.join("kellnr.log"))?;
+    listening(address).await?;
+    Ok((address, process))
 }

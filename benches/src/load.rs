@@ -24,6 +24,21 @@ pub(crate) struct RepeatedRequest {
     pub(crate) headers: Vec<(&'static str, String)>,
 }
 
+impl RepeatedRequest {
+    /// Returns a request for each path, all with the same headers.
+    pub(crate) fn for_paths(
+        paths: &[String],
+        headers: &[(&'static str, &str)],
+    ) -> Vec<RepeatedRequest> {
+        let headers =
+            Vec::from_iter(headers.iter().map(|(name, value)| (*name, (*value).to_owned())));
+        paths
+            .iter()
+            .map(|path| RepeatedRequest { path: path.clone(), headers: headers.clone() })
+            .collect()
+    }
+}
+
 /// The result of a wrk run.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Read {
@@ -107,7 +122,7 @@ pub(crate) fn h2load(
     let urls: Vec<String> = paths.iter().map(|path| format!("https://{address}{path}")).collect();
     std::fs::write(&list, urls.join("\n"))?;
     let mut command: Command = pinned(Path::new("/usr/bin/h2load"), cpus);
-    command.args(["-t1", "-c8", "-m32", "--warm-up-time", "1"]);
+    command.args(["-t1", "-c8", "-m32", "--warm-up-time", "300ms"]);
     command.arg(format!("--tls13-ciphers={CIPHER}"));
     command.args(authorization.map(|value| format!("--header=authorization: {value}")));
     command.arg(format!("-D{}", span.as_secs().max(1))).arg("-i").arg(&list);

@@ -3,6 +3,7 @@
 
 mod audit;
 mod bucket;
+mod chart;
 mod client;
 mod company;
 mod distance;
@@ -35,6 +36,7 @@ mod report;
 mod rules;
 mod search;
 mod storage;
+mod summary;
 mod table;
 mod transfers;
 mod writes;
@@ -90,6 +92,8 @@ enum Part {
     Index,
     /// Small index files and crates of a registry that requires a token.
     Private,
+    /// Reads and publishes on one node, compared with Kellnr.
+    Kellnr,
     /// Small changes of 64 clients on three nodes.
     Changes,
     /// Publishes on three nodes, and small changes under other conditions.
@@ -186,10 +190,20 @@ impl Effort {
         }
     }
 
-    /// Returns the number of rounds in which the rates of two similar reads are compared, and the duration of each side. Many short rounds
-    /// are more exact than a few long ones, because the speed of a shared machine changes within seconds.
+    /// Returns the number of rounds in which two rates are compared, and the duration of each side. Many short rounds are more exact than a
+    /// few long ones, because the speed of a shared machine changes within seconds.
     pub(crate) fn short_rounds(&self) -> (usize, Duration) {
-        (4 * self.rounds, Duration::from_secs(1))
+        (if self.is_tiny { 2 } else { 16 }, Duration::from_secs(1))
+    }
+
+    /// Measures two rates in short rounds.
+    pub(crate) fn compare_rates(
+        &self,
+        ours: impl Fn(Duration) -> anyhow::Result<f64>,
+        theirs: impl Fn(Duration) -> anyhow::Result<f64>,
+    ) -> anyhow::Result<Vec<(f64, f64)>> {
+        let (rounds, span) = self.short_rounds();
+        Effort::alternate_for(rounds / 2, || ours(span), || theirs(span))
     }
 
     /// Times a client against both sides. Nearly all of its time is its own, and varies by a tenth. So there are many rounds, and neither
@@ -261,6 +275,7 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
     match part {
         Part::Index => index::measure(effort).await,
         Part::Private => private::measure(effort).await,
+        Part::Kellnr => kellnr::measure(effort).await,
         Part::Changes => writes::measure_changes(effort).await,
         Part::Writes => writes::measure(effort).await,
         Part::Transfers => transfers::measure(effort).await,

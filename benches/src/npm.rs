@@ -100,16 +100,14 @@ fn lists(
 ) -> anyhow::Result<Vec<Row>> {
     let mut rows = Vec::new();
     for (status, is_conditional) in [(200, false), (304, true)] {
-        let rate = |(address, prefix): (SocketAddr, &str)| {
+        let rate = |(address, prefix): (SocketAddr, &str), span| {
             let paths = names.iter().map(|name| format!("{prefix}/{name}"));
             let requests = paths.map(|path| request(address, path, is_conditional));
             let asked = requests.collect::<anyhow::Result<Vec<_>>>()?;
-            wrk(address, &asked, CONNECTIONS, effort.span, None, scratch).map(|read| read.rate)
+            wrk(address, &asked, CONNECTIONS, span, None, scratch).map(|read| read.rate)
         };
-        let mut rounds = Vec::new();
-        for _ in 0..effort.rounds {
-            rounds.push((rate(registries[0])?, rate(registries[1])?));
-        }
+        let rounds = effort
+            .compare_rates(|span| rate(registries[0], span), |span| rate(registries[1], span))?;
         let what = format!("GET of public npm packages, {status}");
         let demand = Demand::AtLeast(10.0);
         rows.push(Row::paired(what, "/s", "Verdaccio", &rounds, demand));

@@ -2,10 +2,14 @@
 //! crates in a directory. Each server runs on one core, and the load on another.
 
 use std::net::SocketAddr;
+use std::path::Path;
+use std::time::Duration;
 
+use futures::future::try_join_all;
 use http::Method;
 
 use super::Effort;
+use super::client::{Connection, download_all};
 use super::load::{RepeatedRequest, h2load, wrk};
 use super::nginx::{Certificate, Nginx};
 use super::node::{Nodes, Setup};
@@ -14,16 +18,21 @@ use cratekeeper_bench::package::frame;
 use cratekeeper_bench::public_files::PublicFiles;
 use cratekeeper_bench::synthetic::token;
 
-const INDEX: &str = "small index files with a token, HTTP/1.1";
-pub(crate) const INDEX_WITH_TLS: &str = "small index files with a token, TLS and HTTP/2";
+pub(crate) const INDEX: &str = "small index files with a token, HTTP/1.1";
+const INDEX_WITH_TLS: &str = "small index files with a token, TLS and HTTP/2";
 pub(crate) const DOWNLOADS: &str = "crates of 50 KiB with a token, HTTP/1.1";
-const DOWNLOADS_WITH_TLS: &str = "crates of 50 KiB with a token, TLS and HTTP/2";
+pub(crate) const DOWNLOADS_WITH_TLS: &str = "crates of 50 KiB with a token, TLS and HTTP/2";
+const MIRRORED: &str = "mirrored crates of 50 KiB with a token, HTTP/1.1";
+const MIRRORED_WITH_TLS: &str = "mirrored crates of 50 KiB with a token, TLS and HTTP/2";
+const LONG_TAIL: &str = "crates of 50 KiB that need ten times the cache in memory";
 
 const CRATES: usize = 100;
+/// Ten times the 64 MiB in which a node keeps popular files.
+const LONG_TAIL_CRATES: usize = 13_200;
 /// The manifest and the headers of the archive add about 4 KiB.
 const NOISE_BYTES: usize = 46 * 1024 + 512;
 const CONNECTIONS: usize = 32;
-const SERVER: Option<&str> = Some("0");
+pub(crate) const SERVER: Option<&str> = Some("0");
 const LOAD: Option<&str> = Some("1");
 
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
@@ -31,67 +40,132 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let scratch = directory.path();
     let (certificate, root) = (Certificate::write(scratch)?, scratch.join("root"));
     let nginx = Nginx::start(scratch, &root, &certificate, None, SERVER).await?;
-    let copy = PublicFiles { root, url: format!("http://{}", nginx.http) };
+    let files = PublicFiles { root, url: format!("https://{}", nginx.https) };
+    let mirrored = write_upstream(&files)?;
 
-    let mut setup = Setup { nodes: 1, cpus: SERVER, authenticated: true, ..Setup::default() };
+    let upstreams = Some(files.upstreams(&["crate"], &certificate.certificate));
+    let mut setup =
+        Setup { nodes: 1, cpus: SERVER, authenticated: true, upstreams, ..Setup::default() };
     let place = scratch.join("nodes");
     let mut plain = Nodes::start(&effort.cratekeeper, &place, &setup).await?;
-    let (index, crates) = publish(&plain, &copy).await?;
+    let mut client = plain.client(0).await?;
+    let names = publish_crates(&mut client).await?;
+    let (index, crates) = (index_paths("/index", &names), download_paths("/api/v1/crates", &names));
+    for path in index.iter().chain(&crates).chain(&mirrored) {
+        files.write(path.trim_start_matches('/'), client.get(path).await?)?;
+    }
 
     // nginx gets the token, too, and ignores it.
     let secret = token().as_str().to_owned();
     let mut rows = Vec::new();
-    for (what, paths, least) in [(INDEX, &index, 0.9), (DOWNLOADS, &crates, 0.3)] {
-        let requests = Vec::from_iter(paths.iter().map(|path| RepeatedRequest {
-            path: path.clone(),
-            headers: vec![("authorization", secret.clone())],
-        }));
-        let rate = |address| {
-            wrk(address, &requests, CONNECTIONS, effort.span, LOAD, scratch).map(|read| read.rate)
-        };
-        rows.push(compare(effort, what, least, &plain, nginx.http, rate)?);
+    for (what, paths, least) in
+        [(INDEX, &index, 1.0), (DOWNLOADS, &crates, 0.6), (MIRRORED, &mirrored, 0.6)]
+    {
+        let rate =
+            |address, span| read_rate(address, paths, &[("authorization", &secret)], span, scratch);
+        rows.push(compare(effort, what, least, &plain, nginx.http, rate).await?);
     }
+    rows.push(long_tail(effort, &plain, scratch).await?);
 
     plain.nodes[0].stop()?;
     setup.certificate = Some(&certificate);
     let secure = Nodes::start(&effort.cratekeeper, &place, &setup).await?;
-    for (what, paths, least) in [(INDEX_WITH_TLS, &index, 1.2), (DOWNLOADS_WITH_TLS, &crates, 1.0)]
-    {
-        let rate = |address| h2load(address, paths, Some(&secret), effort.span, LOAD, scratch);
-        rows.push(compare(effort, what, least, &secure, nginx.https, rate)?);
+    for (what, paths, least) in [
+        (INDEX_WITH_TLS, &index, 1.2),
+        (DOWNLOADS_WITH_TLS, &crates, 1.0),
+        (MIRRORED_WITH_TLS, &mirrored, 1.0),
+    ] {
+        let rate = |address, span| h2load(address, paths, Some(&secret), span, LOAD, scratch);
+        rows.push(compare(effort, what, least, &secure, nginx.https, rate).await?);
     }
     Ok(rows)
 }
 
-/// Publishes one version of each crate, and copies the node's answers for nginx. Returns the paths of the index files and of the crates.
-async fn publish(nodes: &Nodes, copy: &PublicFiles) -> anyhow::Result<(Vec<String>, Vec<String>)> {
-    let mut client = nodes.client(0).await?;
-    let (mut index, mut crates) = (Vec::new(), Vec::new());
-    for name in (0..CRATES).map(|number| format!("private-{number}")) {
-        client.ok(Method::PUT, "/api/v1/crates/new", frame(&name, "1.0.0", NOISE_BYTES)?).await?;
-        index.push(format!("/index/pr/iv/{name}"));
-        crates.push(format!("/api/v1/crates/{name}/1.0.0/download"));
+/// Returns the paths at which the node mirrors the crates.
+fn write_upstream(files: &PublicFiles) -> anyhow::Result<Vec<String>> {
+    let names = Vec::from_iter((0..CRATES).map(|number| format!("mirrored-{number}")));
+    for name in &names {
+        files.add_crate(name, NOISE_BYTES)?;
     }
-
-    for path in index.iter().chain(&crates) {
-        copy.write(path.trim_start_matches('/'), client.get(path).await?)?;
-    }
-    Ok((index, crates))
+    Ok(download_paths("/upstream/crate/crates", &names))
 }
 
-fn compare(
+/// Returns the names of the crates. Each has one version.
+pub(crate) async fn publish_crates(client: &mut Connection) -> anyhow::Result<Vec<String>> {
+    let names = Vec::from_iter((0..CRATES).map(|number| format!("private-{number}")));
+    publish(client, &names).await?;
+    Ok(names)
+}
+
+async fn publish(client: &mut Connection, names: &[String]) -> anyhow::Result<()> {
+    for name in names {
+        client.ok(Method::PUT, "/api/v1/crates/new", frame(name, "1.0.0", NOISE_BYTES)?).await?;
+    }
+    Ok(())
+}
+
+pub(crate) fn index_paths(prefix: &str, names: &[String]) -> Vec<String> {
+    names.iter().map(|name| format!("{prefix}/{}", cratekeeper_domain::index_path(name))).collect()
+}
+
+pub(crate) fn download_paths(prefix: &str, names: &[String]) -> Vec<String> {
+    names.iter().map(|name| format!("{prefix}/{name}/1.0.0/download")).collect()
+}
+
+pub(crate) fn read_rate(
+    address: SocketAddr,
+    paths: &[String],
+    headers: &[(&'static str, &str)],
+    span: Duration,
+    scratch: &Path,
+) -> anyhow::Result<f64> {
+    let requests = RepeatedRequest::for_paths(paths, headers);
+    Ok(wrk(address, &requests, CONNECTIONS, span, LOAD, scratch)?.rate)
+}
+
+async fn compare(
     effort: &Effort,
     what: &str,
     ratio_min: f64,
     nodes: &Nodes,
     nginx: SocketAddr,
-    rate: impl Fn(SocketAddr) -> anyhow::Result<f64>,
+    rate: impl Fn(SocketAddr, Duration) -> anyhow::Result<f64>,
 ) -> anyhow::Result<Row> {
     let node = &nodes.nodes[0];
+    // The node's background work would slow nginx down, too.
+    rate(node.http, effort.short_rounds().1)?;
+    node.process()?.idle().await?;
+
     progress(&format!("{what}: the node has the PID {}", node.process()?.id()));
-    let mut rounds = Vec::new();
-    for _ in 0..effort.rounds {
-        rounds.push((rate(node.http)?, rate(nginx)?));
-    }
+    let rounds = effort.compare_rates(|span| rate(node.http, span), |span| rate(nginx, span))?;
     Ok(Row::paired(what, "/s", "nginx", &rounds, Demand::AtLeast(ratio_min)))
+}
+
+/// Downloads crates at random, which causes more turnover than a scan. The baseline is the same node: downloads of the CLI bypass its memory.
+async fn long_tail(effort: &Effort, nodes: &Nodes, scratch: &Path) -> anyhow::Result<Row> {
+    let count = if effort.is_tiny { CRATES } else { LONG_TAIL_CRATES };
+    let names = Vec::from_iter((0..count).map(|number| format!("tail-{number}")));
+    let shares = names.chunks(count.div_ceil(CONNECTIONS));
+    try_join_all(shares.map(async |share| publish(&mut nodes.client(0).await?, share).await))
+        .await?;
+
+    // The first read of a file computes its SHA-256.
+    let (node, paths) = (&nodes.nodes[0], download_paths("/api/v1/crates", &names));
+    download_all(node.http, &paths).await?;
+    node.process()?.idle().await?;
+
+    let secret = token();
+    let rate = |agent, span| {
+        let drawn = Vec::from_iter((0..count).map(|_| paths[fastrand::usize(..count)].clone()));
+        read_rate(
+            node.http,
+            &drawn,
+            &[("authorization", secret.as_str()), ("user-agent", agent)],
+            span,
+            scratch,
+        )
+    };
+    let rounds =
+        effort.compare_rates(|span| rate("cargo/1", span), |span| rate("cratekeeper/1", span))?;
+    Ok(Row::paired(LONG_TAIL, "/s", "without the cache", &rounds, Demand::AtLeast(0.95)))
 }

@@ -1,7 +1,6 @@
 //! The rows of the results: both sides, the ratios of the rounds, and whether they meet the goal.
 
-/// With fewer rounds, even their whole range says too little about the median.
-const INTERVAL_ROUNDS_MIN: usize = 5;
+const RATIO: &str = " ×";
 
 /// The requirement for the median.
 #[derive(Debug, Clone, Copy)]
@@ -38,8 +37,8 @@ pub(crate) struct Row {
     baseline: String,
     /// Minimum, median and maximum.
     spread: [f64; 3],
-    /// Confidence interval of the median ratio, if there are enough rounds.
-    interval: Option<[f64; 2]>,
+    /// A single measurement has no spread.
+    is_single: bool,
     unit: &'static str,
     demand: Demand,
 }
@@ -60,8 +59,8 @@ impl Row {
             ours: format!("{} {unit}", number(spread(&ours)[1])),
             baseline: format!("{baseline}: {} {unit}", number(spread(&theirs)[1])),
             spread: spread(&ratios),
-            interval: (rounds.len() >= INTERVAL_ROUNDS_MIN).then(|| median_interval(ratios)),
-            unit: " ×",
+            is_single: rounds.len() == 1,
+            unit: RATIO,
             demand,
         };
         row.tell()
@@ -88,7 +87,7 @@ impl Row {
             ours: format!("{}{unit}", number(spread[1])),
             baseline: "–".to_owned(),
             spread,
-            interval: None,
+            is_single: values.len() == 1,
             unit,
             demand,
         };
@@ -103,20 +102,19 @@ impl Row {
 
     pub(crate) fn line(&self) -> String {
         let [least, median, most] = self.spread.map(number);
-        let is_close =
-            self.interval.iter().flatten().any(|end| self.demand.holds(*end) == Some(true));
+        let spread = match (self.is_single, self.unit) {
+            (true, RATIO) => format!("**{median}**{RATIO}"),
+            (true, _) => "–".to_owned(),
+            (false, unit) => format!("{least} / **{median}** / {most}{unit}"),
+        };
         let holds = match self.demand.holds(self.spread[1]) {
             Some(true) => "yes",
-            Some(false) if is_close => "within noise",
             Some(false) => "**no**",
             None => "–",
         };
+        let Row { what, ours, baseline, .. } = self;
         format!(
-            "| {} | {} | {} | {least} / **{median}** / {most}{} | {} | {holds} |",
-            self.what,
-            self.ours,
-            self.baseline,
-            self.unit,
+            "| {what} | {ours} | {baseline} | {spread} | {} | {holds} |",
             self.demand.text(self.unit)
         )
     }
@@ -189,12 +187,17 @@ mod tests {
     }
 
     #[test]
-    fn a_goal_inside_the_interval_is_within_noise() {
+    fn good_rounds_do_not_excuse_a_bad_median() {
         let rounds = Vec::from_iter((1..=20).map(|ours| (f64::from(ours), 1.0)));
         let line = |most| Row::close("pull", "nginx", &rounds, Demand::AtMost(most)).line();
-        assert!(line(11.0).ends_with("| yes |"));
-        assert!(line(6.0).ends_with("| within noise |"));
-        assert!(line(5.9).ends_with("| **no** |"));
+        assert!(line(10.5).ends_with("| yes |"));
+        assert!(line(10.4).ends_with("| **no** |"));
+    }
+
+    #[test]
+    fn a_single_value_is_printed_once() {
+        let row = Row::alone("memory", " MiB", &[77.2], Demand::AtMost(150.0));
+        assert_eq!(row.line(), "| memory | 77.2 MiB | – | – | ≤ 150 MiB | yes |");
     }
 
     #[test]

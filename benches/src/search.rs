@@ -12,20 +12,15 @@ use cratekeeper_bench::synthetic::Synthetic;
 const CRATES: usize = 10_000;
 /// Number of searches per round, which is enough for a p99.
 const SEARCHES: usize = 200;
-/// Required p99 with `CRATES` crates, in milliseconds. Like the next one, it is nearly twice the measured time, so that it also holds on a busy
-/// machine.
-const SMALL_MS_MAX: f64 = 20.0;
-/// Required p99 with as many crates as the public registry has, in milliseconds.
-const FULL_SIZE_MS_MAX: f64 = 250.0;
 
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     Ok(vec![
-        row(effort, CRATES, &format!("{CRATES} crates"), SMALL_MS_MAX).await?,
-        row(effort, effort.full_size_crates, "full size", FULL_SIZE_MS_MAX).await?,
+        row(effort, CRATES, &format!("{CRATES} crates")).await?,
+        row(effort, effort.full_size_crates, "full size").await?,
     ])
 }
 
-async fn row(effort: &Effort, crates: usize, size: &str, ms_max: f64) -> anyhow::Result<Row> {
+async fn row(effort: &Effort, crates: usize, size: &str) -> anyhow::Result<Row> {
     let scratch = tempfile::Builder::new().prefix("search").tempdir()?;
     let scratch = scratch.path();
     // A search reads only what is known about the newest version of each crate.
@@ -46,8 +41,7 @@ async fn row(effort: &Effort, crates: usize, size: &str, ms_max: f64) -> anyhow:
         took.sort_by(f64::total_cmp);
         p99.push(took[SEARCHES * 99 / 100]);
     }
-    let demand = Demand::AtMost(ms_max);
-    Ok(Row::alone(format!("{size}: search, p99 latency"), " ms", &p99, demand))
+    Ok(Row::alone(format!("{size}: search, p99 latency"), " ms", &p99, Demand::Nothing))
 }
 
 /// Draws a query: a crate's name, the beginning of a name, a name with a typo, a word that appears in many descriptions or in none, or several

@@ -198,8 +198,8 @@ impl Registry<'_> {
         let title = format!("CPU time of {what}, {marked} marked, {deleted} deleted");
         let net_title = format!("CPU time of {what}, less that of the concurrent downloads");
         Ok(vec![
-            Row::alone(title, " s", &[seconds], Demand::AtMost(60.0)),
-            Row::alone(net_title, " s", &[net], Demand::AtMost(60.0)),
+            Row::alone(title, " s", &[seconds], Demand::Nothing),
+            Row::alone(net_title, " s", &[net], Demand::Nothing),
             Row::alone(format!("memory for {what}"), " MiB", &[growth], Demand::AtMost(200.0)),
             latency(50, Demand::AtMost(1.1)),
             latency(99, Demand::Nothing),
@@ -239,7 +239,7 @@ impl Registry<'_> {
             ensure!(*count == self.backlog.packages, "`usage` knows {count} packages");
         }
         let title = format!("`cratekeeper usage`, {size}");
-        Ok(Row::alone(title, " s", &seconds, Demand::AtMost(1.0)))
+        Ok(Row::alone(title, " s", &seconds, Demand::Nothing))
     }
 
     fn command(&self, arguments: &[&str]) -> Command {

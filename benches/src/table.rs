@@ -1,6 +1,6 @@
 //! The table of results. A run prints it as the performance page shows it, so one parser reads both the page and saved output.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, ensure};
@@ -8,38 +8,53 @@ use time::OffsetDateTime;
 
 use super::node::{LOG_FORMAT, LOG_LEVEL};
 use super::report::Row;
-use super::{private, writes};
+use super::summary::{self, Summary};
 
 const PAGE: &str = "docs/reference/performance.md";
-const BEGIN: &str = "<!-- figures -->\n";
-const END: &str = "<!-- end of figures -->";
+const CHART: &str = "docs/images/performance.svg";
+/// Precedes the machine of all parts that name none.
+const MACHINE: &str = "Measured on ";
 const HEAD: &str = "| what | Cratekeeper | baseline | min / median / max | goal | met |\n|---|---|---|---|---|---|\n";
-/// The rows that the README shows.
-const HEADLINES: [&str; 3] = [private::INDEX_WITH_TLS, private::DOWNLOADS, writes::CHANGES];
 
 /// The results of parts, by their name and size, such as `company --quick`.
 pub(crate) struct Table(BTreeMap<String, Section>);
 
 struct Section {
-    conditions: String,
+    conditions: Conditions,
     rows: Vec<String>,
 }
 
+#[derive(Clone)]
+pub(crate) struct Conditions {
+    /// With the day of the measurement.
+    build: String,
+    /// With the log level.
+    machine: String,
+}
+
 impl Table {
-    pub(crate) fn of_part(name: String, conditions: &str, rows: &[Row]) -> Table {
-        let section = Section {
-            conditions: conditions.to_owned(),
-            rows: rows.iter().map(Row::line).collect(),
-        };
+    pub(crate) fn of_part(name: String, conditions: &Conditions, rows: &[Row]) -> Table {
+        let section =
+            Section { conditions: conditions.clone(), rows: rows.iter().map(Row::line).collect() };
         Table([(name, section)].into())
     }
 
     /// Ignores all other text, such as progress. The last run of a part counts.
     pub(crate) fn parse(text: &str) -> Table {
-        let sections = text.split("\n| **`").skip(1).filter_map(|section| {
+        let mut machine = "";
+        let sections = text.split("\n| **`").filter_map(|section| {
+            let own_machine = machine;
+            machine = section
+                .lines()
+                .rev()
+                .find_map(|it| it.strip_prefix(MACHINE)?.strip_suffix('.'))
+                .unwrap_or(machine);
+
             let mut lines = section.lines();
             let (name, rest) = lines.next()?.split_once("`**: ")?;
-            let conditions = rest.trim_end_matches([' ', '|']).to_owned();
+            let build = rest.trim_end_matches([' ', '|']);
+            let (build, machine) = build.split_once("; ").unwrap_or((build, own_machine));
+            let conditions = Conditions { build: build.to_owned(), machine: machine.to_owned() };
             let rows = lines.take_while(|line| line.starts_with('|')).map(str::to_owned).collect();
             Some((name.to_owned(), Section { conditions, rows }))
         });
@@ -51,104 +66,115 @@ impl Table {
         println!("{}", self.text());
     }
 
-    /// Replaces the rows of its parts on the performance page, and updates the README from that page.
+    /// Replaces the rows of its parts on the performance page, and updates the summary, its chart and the README from that page.
     pub(crate) fn write(self, repository: &Path) -> anyhow::Result<()> {
         ensure!(!self.0.is_empty(), "cannot write the results: the output has no finished part");
         let page = repository.join(PAGE);
         let mut all = Table::parse(&std::fs::read_to_string(&page).context(PAGE)?);
         all.0.extend(self.0);
 
-        replace_figures(&page, &all.text())?;
-        match all.headlines() {
-            Some(text) => replace_figures(&repository.join("README.md"), &text),
-            None => Ok(()),
-        }
+        let summary = all.summary();
+        replace_block(&page, "figures", &all.text())?;
+        replace_block(&page, "summary", &summary.table())?;
+        replace_block(&repository.join("README.md"), "summary", &summary.table())?;
+        std::fs::write(repository.join(CHART), summary.chart()).context(CHART)
     }
 
     fn text(&self) -> String {
-        let mut text = HEAD.to_owned();
-        for (name, Section { conditions, rows }) in &self.0 {
-            text += &format!("| **`{name}`**: {conditions} | | | | | |\n{}\n", rows.join("\n"));
+        // Those about cargo come first.
+        let mut sections = Vec::from_iter(&self.0);
+        sections.sort_by_key(|(name, _)| rank_of(name).unwrap_or(usize::MAX));
+        let usual = sections.first().map_or("", |(_, section)| &section.conditions.machine);
+
+        let mut text = format!("{MACHINE}{usual}.\n\n{HEAD}");
+        for (name, Section { conditions: Conditions { build, machine }, rows }) in sections {
+            let other = if machine == usual { String::new() } else { format!("; {machine}") };
+            text += &format!("| **`{name}`**: {build}{other} | | | | | |\n{}\n", rows.join("\n"));
         }
         text
     }
 
-    /// Returns `None` if none was measured. A full run is preferred, because its name sorts first.
-    fn headlines(&self) -> Option<String> {
-        let mut text = "| what | Cratekeeper | baseline |\n|---|---|---|\n".to_owned();
-        let mut notes = BTreeSet::new();
-        for prefix in HEADLINES.map(|what| format!("| {what} |")) {
-            let found = self.0.iter().find_map(|(name, section)| {
-                let row = section.rows.iter().find(|row| row.starts_with(&prefix))?;
-                Some((name, &section.conditions, row))
-            });
-            let Some((name, conditions, row)) = found else { continue };
-
-            text.extend(row.split_inclusive('|').take(4).chain(["\n"]));
-            let size = name.split_once(' ').map(|(_, flag)| format!("`{flag}`, "));
-            notes.insert(format!("\nMeasured with {}{conditions}.\n", size.unwrap_or_default()));
-        }
-        (!notes.is_empty()).then(|| text + String::from_iter(notes).as_str())
+    /// A full run is preferred, because its name sorts first.
+    fn summary(&self) -> Summary<'_> {
+        let sections = self.0.iter().filter(|(name, _)| rank_of(name).is_some());
+        Summary::new(sections.flat_map(|(_, section)| &section.rows).map(String::as_str))
     }
 }
 
+/// Returns the place of a section among those of the summary.
+fn rank_of(name: &str) -> Option<usize> {
+    summary::PARTS.iter().position(|part| name.split(' ').next() == Some(part))
+}
+
 /// Describes the build, the log, this machine and the day.
-pub(crate) fn conditions(build: &str) -> anyhow::Result<String> {
+pub(crate) fn conditions(build: &str) -> anyhow::Result<Conditions> {
     let cpus = std::fs::read_to_string("/proc/cpuinfo")?;
     let field = cpus.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
     let model = field.map_or(std::env::consts::ARCH, |(_, name)| name);
     let (cores, day) = (std::thread::available_parallelism()?, OffsetDateTime::now_utc().date());
-    Ok(format!("{build}, log level {LOG_LEVEL} ({LOG_FORMAT}), {cores} cores of {model}, {day}"))
+    let machine = format!("{cores} cores of {model}, with log level {LOG_LEVEL} ({LOG_FORMAT})");
+    Ok(Conditions { build: format!("{build}, {day}"), machine })
 }
 
-fn replace_figures(document: &Path, figures: &str) -> anyhow::Result<()> {
+fn replace_block(document: &Path, name: &str, content: &str) -> anyhow::Result<()> {
+    let (begin, end) = (format!("<!-- {name} -->\n"), format!("<!-- end of {name} -->"));
     let text = std::fs::read_to_string(document)?;
     let lacks =
         |line: &str| format!("cannot write {}: it lacks the line {line}", document.display());
-    let (before, rest) = text.split_once(BEGIN).with_context(|| lacks(BEGIN))?;
-    let (_, after) = rest.split_once(END).with_context(|| lacks(END))?;
-    Ok(std::fs::write(document, format!("{before}{BEGIN}{figures}{END}{after}"))?)
+    let (before, rest) = text.split_once(&begin).with_context(|| lacks(&begin))?;
+    let (_, after) = rest.split_once(&end).with_context(|| lacks(&end))?;
+    Ok(std::fs::write(document, format!("{before}{begin}{content}{end}{after}"))?)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::report::Demand;
+    use crate::writes::CHANGES;
 
     /// Returns what a run prints, including its progress.
-    fn output(part: &str, what: &str, rate: f64) -> String {
+    fn output(part: &str, machine: &str, what: &str, rate: f64) -> String {
         let row = Row::paired(what, "/s", "other", &[(rate, 1.0)], Demand::Nothing);
-        let progress = row.line();
-        format!("{progress}\n{}\n", Table::of_part(part.to_owned(), "commit 1", &[row]).text())
+        let conditions = Conditions { build: "commit 1".to_owned(), machine: machine.to_owned() };
+        format!("{}\n{}\n", row.line(), Table::of_part(part.to_owned(), &conditions, &[row]).text())
     }
 
     #[test]
     fn saved_output_replaces_only_the_rows_of_its_parts() {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path();
-        std::fs::create_dir_all(root.join("docs/reference")).unwrap();
-        for file in [PAGE, "README.md"] {
-            std::fs::write(root.join(file), format!("above\n{BEGIN}old\n{END}\nbelow")).unwrap();
+        for file in [PAGE, CHART, "README.md"].map(|it| root.join(it)) {
+            std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+            let blocks = "<!-- summary -->\n<!-- end of summary -->\n<!-- figures -->\n<!-- end of figures -->";
+            std::fs::write(file, blocks).unwrap();
         }
 
-        let changes = |rate| output("changes --quick", writes::CHANGES, rate);
-        let first = [output("index", "reads", 2.0), changes(3.0)].concat();
-        Table::parse(&first).write(root).unwrap();
-        Table::parse(&[changes(4.0), changes(5.0)].concat()).write(root).unwrap();
+        let changes = |machine, rate| output("changes --quick", machine, CHANGES, rate);
+        let first = [
+            output("audit", "old", "audits", 0.1),
+            output("index", "old", "reads", 2.0),
+            changes("old", 3.0),
+        ];
+        Table::parse(&first.concat()).write(root).unwrap();
+        Table::parse(&[changes("old", 4.0), changes("new", 5.0)].concat()).write(root).unwrap();
         assert!(Table::parse("an error").write(root).is_err());
 
         let read = |file| std::fs::read_to_string(root.join(file)).unwrap();
-        let cells = format!("| {} | 5.00 /s | other: 1.00 /s |", writes::CHANGES);
-        let page = format!(
-            "above\n{BEGIN}{HEAD}\
-             | **`changes --quick`**: commit 1 | | | | | |\n\
-             {cells} 5.00 / **5.00** / 5.00 × | – | – |\n\
+        let figures = format!(
+            "Measured on old.\n\n{HEAD}\
              | **`index`**: commit 1 | | | | | |\n\
-             | reads | 2.00 /s | other: 1.00 /s | 2.00 / **2.00** / 2.00 × | – | – |\n\
-             {END}\nbelow"
+             | reads | 2.00 /s | other: 1.00 /s | **2.00** × | – | – |\n\
+             | **`changes --quick`**: commit 1; new | | | | | |\n\
+             | {CHANGES} | 5.00 /s | other: 1.00 /s | **5.00** × | – | – |\n\
+             | **`audit`**: commit 1 | | | | | |\n"
         );
-        assert_eq!(read(PAGE), page);
-        let ending = format!("{cells}\n\nMeasured with `--quick`, commit 1.\n{END}\nbelow");
-        assert!(read("README.md").ends_with(&ending));
+        assert!(read(PAGE).contains(&figures), "{}", read(PAGE));
+
+        let summary = format!(
+            "|---|\n| {CHANGES} | 5.00 /s | other: 1.00 /s | **5.00** |\n\
+             | reads | 2.00 /s | other: 1.00 /s | **2.00** |\n<!-- end of summary -->"
+        );
+        assert!(read("README.md").contains(&summary) && read(PAGE).contains(&summary));
+        assert!(read(CHART).contains(">reads (other)<") && read(CHART).contains(">5.00 ×<"));
     }
 }

@@ -108,14 +108,14 @@ fn race(
     nginx: &Nginx,
     theirs: &str,
 ) -> anyhow::Result<Vec<(f64, f64)>> {
-    let rate = |address, path: &str| {
+    let rate = |address, path: &str, span| {
         let asked = RepeatedRequest { path: path.to_owned(), headers: Vec::new() };
-        let read = wrk(address, &[asked], 4, effort.span, LOAD, scratch)?;
-        anyhow::Ok(read.rate)
+        anyhow::Ok(wrk(address, &[asked], 4, span, LOAD, scratch)?.rate)
     };
-    (0..effort.rounds)
-        .map(|_| Ok((rate(nodes.nodes[0].http, LARGE_PATH)?, rate(nginx.http, theirs)?)))
-        .collect()
+    effort.compare_rates(
+        |span| rate(nodes.nodes[0].http, LARGE_PATH, span),
+        |span| rate(nginx.http, theirs, span),
+    )
 }
 
 /// Measures the memory that unfinished downloads use while their clients have stopped reading.

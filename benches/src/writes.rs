@@ -14,7 +14,6 @@ use super::Effort;
 use super::client::Connection;
 use super::etcd::{Etcd, EtcdClient};
 use super::journal::Journaled;
-use super::kellnr::Kellnr;
 use super::load::{percentile, rate, read_paced};
 use super::node::{Nodes, Setup};
 use super::report::{Demand, Row};
@@ -43,7 +42,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let setup = Setup { nodes: 3, backup: Some(&synthetic.backup), ..Setup::default() };
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;
     let mut rows = small_changes(effort, scratch, &nodes, &[1, 256], "").await?;
-    rows.extend(publishes(effort, scratch, &nodes, "").await?);
+    rows.push(publishes(effort, &nodes, "").await?);
     rows.push(into_many_versions(effort, &nodes).await?);
     rows.push(reads_meanwhile(effort, &nodes).await?);
     drop(nodes);
@@ -70,10 +69,11 @@ pub(crate) async fn measure_changes(effort: &Effort) -> anyhow::Result<Vec<Row>>
     }
     rate(putters(&etcd, CLIENTS).await?, effort.span, put).await?;
 
-    let yanks = async |nodes: &Nodes| rate(yankers(nodes, CLIENTS).await?, effort.span, yank).await;
+    let (count, span) = effort.short_rounds();
+    let yanks = async |nodes: &Nodes| rate(yankers(nodes, CLIENTS).await?, span, yank).await;
     let (mut with_etcd, mut with_previous) = (Vec::new(), Vec::new());
-    for _ in 0..effort.rounds {
-        let puts = rate(putters(&etcd, CLIENTS).await?, effort.span, put).await?;
+    for _ in 0..count {
+        let puts = rate(putters(&etcd, CLIENTS).await?, span, put).await?;
         let ours = yanks(&current).await?;
         with_etcd.push((ours, puts));
         if let Some(nodes) = &previous {
@@ -104,7 +104,7 @@ async fn with_a_journal(
     rate(yankers(&nodes, 1).await?, WARM_UP, yank).await?;
     let place = " on a disk with a journal";
     let mut rows = small_changes(effort, disk.path(), &nodes, &[1, CLIENTS], place).await?;
-    rows.extend(publishes(effort, disk.path(), &nodes, place).await?);
+    rows.push(publishes(effort, &nodes, place).await?);
     Ok(rows)
 }
 
@@ -165,12 +165,12 @@ async fn small_changes(
     place: &str,
 ) -> anyhow::Result<Vec<Row>> {
     let etcd = Etcd::start(scratch).await?;
-    let mut rows = Vec::new();
+    let ((count, span), mut rows) = (effort.short_rounds(), Vec::new());
     for &clients in clients {
         let mut rounds = Vec::new();
-        for _ in 0..effort.rounds {
-            let ours = rate(yankers(nodes, clients).await?, effort.span, yank).await?;
-            let theirs = rate(putters(&etcd, clients).await?, effort.span, put).await?;
+        for _ in 0..count {
+            let ours = rate(yankers(nodes, clients).await?, span, yank).await?;
+            let theirs = rate(putters(&etcd, clients).await?, span, put).await?;
             rounds.push((ours, theirs));
         }
         let plural = if clients == 1 { "client" } else { "clients" };
@@ -185,24 +185,25 @@ async fn small_changes(
     Ok(rows)
 }
 
-struct Publisher {
+pub(crate) struct Publisher {
     connection: Connection,
     name: String,
     round: usize,
 }
 
-async fn publish(publisher: &mut Publisher, nth: u64) -> anyhow::Result<()> {
+pub(crate) async fn publish(publisher: &mut Publisher, nth: u64) -> anyhow::Result<()> {
     let version = format!("{}.{nth}.0", publisher.round);
     let body = frame(&publisher.name, &version, PUBLISHED_BYTES)?;
     publisher.connection.ok(Method::PUT, "/api/v1/crates/new", body).await?;
     Ok(())
 }
 
-async fn publishers(
+pub(crate) async fn publishers(
+    count: usize,
     round: usize,
     client: impl AsyncFn(usize) -> anyhow::Result<Connection>,
 ) -> anyhow::Result<Vec<Publisher>> {
-    let open = (0..PUBLISHERS).map(async |number| {
+    let open = (0..count).map(async |number| {
         anyhow::Ok(Publisher {
             connection: client(number).await?,
             name: format!("published-{number}"),
@@ -212,33 +213,16 @@ async fn publishers(
     try_join_all(open).await
 }
 
-async fn publishes(
-    effort: &Effort,
-    scratch: &Path,
-    nodes: &Nodes,
-    place: &str,
-) -> anyhow::Result<Vec<Row>> {
-    let kellnr = Kellnr::start(scratch).await?;
-    let (mut with_yanks, mut with_kellnr) = (Vec::new(), Vec::new());
-    for round in 0..effort.rounds {
-        let ours = publishers(round, async |number| nodes.client(number).await).await?;
-        let ours = rate(ours, effort.span, publish).await?;
-        let small = rate(yankers(nodes, PUBLISHERS).await?, effort.span, yank).await?;
-        with_yanks.push((ours, small));
-        if let Some(kellnr) = &kellnr {
-            let theirs = publishers(round, async |_| kellnr.client().await).await?;
-            with_kellnr.push((ours, rate(theirs, effort.span, publish).await?));
-        }
+async fn publishes(effort: &Effort, nodes: &Nodes, place: &str) -> anyhow::Result<Row> {
+    let ((count, span), mut rounds) = (effort.short_rounds(), Vec::new());
+    for round in 0..count {
+        let clients =
+            publishers(PUBLISHERS, round, async |number| nodes.client(number).await).await?;
+        let ours = rate(clients, span, publish).await?;
+        rounds.push((ours, rate(yankers(nodes, PUBLISHERS).await?, span, yank).await?));
     }
-    let row = |baseline, rounds: &[_]| {
-        let what = format!("publish of 10 KiB, three nodes{place}, 64 clients");
-        Row::paired(what, "/s", baseline, rounds, Demand::Nothing)
-    };
-    let mut rows = vec![row("yank or unyank, 64 clients", &with_yanks)];
-    if kellnr.is_some() {
-        rows.push(row("one Kellnr on SQLite", &with_kellnr));
-    }
-    Ok(rows)
+    let what = format!("publish of 10 KiB, three nodes{place}, 64 clients");
+    Ok(Row::paired(what, "/s", "yank or unyank, 64 clients", &rounds, Demand::Nothing))
 }
 
 /// The median duration of a publish, in milliseconds.

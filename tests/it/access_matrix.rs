@@ -15,6 +15,7 @@ use cratekeeper_tests::{Answer, Client, Cluster, Package, Upstream, figure, mirr
 use reqwest::Method;
 use serde_json::Value;
 
+use crate::popular_crates::{THROUGH_ROUTER, make_popular};
 use callers::{Caller, callers};
 pub(crate) use pages::pages_about_alices;
 use routes::{Body, Needs, ROWS, Row};
@@ -84,10 +85,9 @@ impl Matrix {
     async fn run(mut self) {
         let document = self.admin.get("/api/openapi.json").await.json();
         every_route_has_a_row(&document);
+        self.downloads_through_router().await;
         for row in &ROWS {
-            for place in 0..self.callers.len() {
-                self.one(row, place).await;
-            }
+            self.send_all_callers(row, &[]).await;
         }
         self.pages().await;
         self.images().await;
@@ -101,14 +101,29 @@ impl Matrix {
         figure(&format!("route x role x scope cases, reading {access}"), self.tried);
     }
 
-    async fn one(&mut self, row: &Row, place: usize) {
+    /// With tarballs in memory, the table tests the fast path. So this sends the same downloads through the router.
+    async fn downloads_through_router(&mut self) {
+        for row in ROWS.iter().filter(|row| row.method == "GET" && row.path.ends_with("/download"))
+        {
+            make_popular(&self.cluster, row.asked).await;
+            self.send_all_callers(row, THROUGH_ROUTER).await;
+        }
+    }
+
+    async fn send_all_callers(&mut self, row: &Row, headers: &[(&str, &str)]) {
+        for place in 0..self.callers.len() {
+            self.one(row, place, headers).await;
+        }
+    }
+
+    async fn one(&mut self, row: &Row, place: usize, headers: &[(&str, &str)]) {
         let caller = self.callers[place].clone();
         let path = row.asked.replace("{revoked}", &self.revoked);
         let body = self.body(row);
         let before = self.admin.sequence().await;
         let method = Method::from_bytes(row.method.as_bytes()).expect("a method");
         let client = self.admin.with_token(&caller.token);
-        let answer = client.send(method, &path, body).await;
+        let answer = client.try_send(method, &path, body, headers).await.expect("an answer");
         let what = format!("{} {path} ({:?}) by {}", row.method, row.needs, caller.name);
         self.judge_caching(&what, &path, &answer);
         match row.refused(&caller, self.closed) {

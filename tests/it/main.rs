@@ -80,6 +80,7 @@ mod panics;
 mod past_index;
 mod plain_cargo;
 mod plain_files;
+mod popular_crates;
 mod power_loss;
 mod prefetch;
 mod previous_release;

@@ -15,6 +15,7 @@ mod names;
 mod old_tokens;
 mod packages;
 mod past_index;
+mod popular_crates;
 mod power;
 mod promises;
 mod proxies;
@@ -105,6 +106,7 @@ fn detectors() -> Vec<&'static Detector> {
         webhooks::DETECTORS,
         withdrawals::DETECTORS,
         lost_quorum::DETECTORS,
+        popular_crates::DETECTORS,
     ];
     all.into_iter().flatten().collect()
 }

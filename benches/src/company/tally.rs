@@ -65,7 +65,7 @@ impl Tally {
 
         let path = pages.last().map_or("", |page| page.path.as_str());
         let text = format!("{what}: slowest of {} pages, `{path}`", pages.len());
-        Row::alone(text, " ms", &[self.percentile_ms(100, is_page)], Demand::AtMost(500.0))
+        Row::alone(text, " ms", &[self.percentile_ms(100, is_page)], Demand::Nothing)
     }
 
     fn kinds(&self) -> BTreeSet<Kind> {

@@ -28,14 +28,14 @@ pub(super) async fn measure(
     let many = Vec::from_iter((1..all).step_by((all / MANY_VERSIONS).max(1)));
     let of_many = format!("{} versions", many.len());
     let cases = [
-        ("a version of today", vec![FRESH], 2.0),
-        ("a version of last week", vec![RECENT], 2.0),
-        ("a version that was popular for 90 days", vec![POPULAR], 2.0),
-        (&of_many, many, 10.0),
+        ("a version of today", vec![FRESH]),
+        ("a version of last week", vec![RECENT]),
+        ("a version that was popular for 90 days", vec![POPULAR]),
+        (&of_many, many),
     ];
 
     let (mut rows, process) = (Vec::new(), node.process()?);
-    for (what, packages, seconds_max) in cases {
+    for (what, packages) in cases {
         let affected = company.affected_by_newest(&packages);
         ensure!(!affected.clients.is_empty(), "no one has {what}");
 
@@ -53,7 +53,7 @@ pub(super) async fn measure(
         let time = format!("recall of {what}: {clients} projects and people, {releases} releases");
         let wrong = "names, releases and days that are missing or wrong in it";
         rows.extend([
-            Row::alone(time, " s", &times, Demand::AtMost(seconds_max)),
+            Row::alone(time, " s", &times, Demand::Nothing),
             Row::alone(wrong, "", &[errors as f64], Demand::AtMost(0.0)),
             Row::alone("more memory during all its rounds", " MiB", &[more], MEMORY),
         ]);

@@ -122,9 +122,21 @@ impl<K: Hash + Eq, V: Clone> SizedCache<K, V> {
 
 impl<K: Hash + Eq, V: Clone> Entries<K, V> {
     pub fn get(&mut self, key: &K) -> Option<V> {
+        self.get_mut(key).cloned()
+    }
+
+    pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         let entry = self.values.get_mut(key)?;
         entry.used = self.pool.map_or(0, Pool::now);
-        Some(entry.value.clone())
+        Some(&mut entry.value)
+    }
+
+    /// Returns the least recently used value, if there is no room for another one of this size.
+    pub fn oldest_if_full(&self, value_bytes: usize) -> Option<&V> {
+        let bytes = ENTRY_BYTES + value_bytes;
+        let is_full =
+            self.bytes + bytes > self.bytes_max || self.pool.is_some_and(|it| !it.has_room(bytes));
+        self.values.peek_lru().filter(|_| is_full).map(|(_, entry)| &entry.value)
     }
 
     pub fn remove<Q: Hash + Eq + ?Sized>(&mut self, key: &Q)
@@ -213,6 +225,17 @@ mod tests {
         first.get(&1);
         fill(&second, 3);
         assert_eq!((keys(&first), keys(&second)), (vec![1, 5], vec![0, 1, 2]));
+    }
+
+    #[test]
+    fn a_cache_is_full_if_its_pool_is() {
+        static SMALL: Pool = Pool::new(|| 5 * MIB);
+        let [first, second] = two_caches(&SMALL);
+        fill(&first, 2);
+        assert!(first.lock().oldest_if_full(MIB).is_none());
+
+        fill(&second, 2);
+        assert!(first.lock().oldest_if_full(MIB).is_some());
     }
 
     #[test]

@@ -236,6 +236,14 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "The rules do not apply to mirrored tarballs that are already stored.",
     },
     FaultDescription {
+        name: "memory-skips-read-permissions",
+        sentence: "Read permissions do not apply to tarballs in memory.",
+    },
+    FaultDescription {
+        name: "memory-skips-denials",
+        sentence: "The rules do not apply to mirrored tarballs in memory.",
+    },
+    FaultDescription {
         name: "rules-missing-from-etag",
         sentence: "The position in the ETag of a mirrored file ignores changes of the rules.",
     },

@@ -1,11 +1,8 @@
 //! Maps the paths and methods of the API and of cargo to handlers. `files` and `images` have routers of their own.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use cratekeeper_services::app::App;
-use http_body_util::Full;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -21,15 +18,6 @@ use crate::cargo::{
     settings, trusted_publishing, yank,
 };
 use crate::mirror;
-
-/// Answers a request for an index file without the router, if nothing has to be waited for.
-pub fn index_file_at_once<B>(
-    app: &App,
-    peer: SocketAddr,
-    request: &http::Request<B>,
-) -> Option<http::Response<Full<Bytes>>> {
-    index::fast_path(app, peer, request).or_else(|| mirror::index::fast_path(app, peer, request))
-}
 
 /// Routes that are answered from this node's own state, within the request timeout.
 pub fn quick_routes() -> OpenApiRouter<Arc<App>> {

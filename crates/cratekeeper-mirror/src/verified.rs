@@ -9,16 +9,21 @@ use super::fetches::{Fetches, MirroredTarball};
 impl Fetches {
     /// Returns whether a tarball in the store may be delivered as this version. If nothing shows that, this verifies the copy.
     pub async fn is_verified(&self, tarball: &MirroredTarball) -> Result<bool, ReadError> {
-        let fetcher = &self.fetcher;
-        if fetcher.verified.peek(tarball).is_some() {
+        if self.was_verified(tarball) {
             return Ok(true);
         }
+        let fetcher = &self.fetcher;
         let is_verified = has_license(&fetcher.cluster, tarball).await?
             || fetcher.read_stored_license(tarball).await;
         if is_verified {
             fetcher.verified.put(tarball.clone(), ());
         }
         Ok(is_verified)
+    }
+
+    /// Like [`Fetches::is_verified`], but only remembers its answers.
+    pub fn was_verified(&self, tarball: &MirroredTarball) -> bool {
+        self.fetcher.verified.peek(tarball).is_some()
     }
 
     /// Records that an administrator has brought this tarball from another registry.

@@ -8,7 +8,7 @@ const SPARE_MAX: usize = 16;
 const REUSED_BYTES_MIN: usize = 16 * 1024;
 /// Large allocations begin at a page, and TLS copies to a few bytes behind the start of another. Unless this offset differs, that is very
 /// slow on some processors of AMD.
-const START: usize = 256;
+pub(crate) const START: usize = 256;
 
 thread_local! {
     static SPARE: RefCell<Vec<Vec<u8>>> = const { RefCell::new(Vec::new()) };

@@ -7,6 +7,7 @@ use futures::future::BoxFuture;
 use crate::cache::Presence;
 use crate::error::StoreError;
 use crate::health::SHARED_PATIENCE;
+use crate::popular::Memory;
 use crate::source::Source;
 use crate::store::Store;
 use crate::verified::ChunkStream;
@@ -61,6 +62,7 @@ impl Store {
     pub fn get<'a>(
         &'a self,
         checksum: &'a Checksum,
+        memory: Memory,
     ) -> BoxFuture<'a, Result<Download, StoreError>> {
         Box::pin(async move {
             if let Store::S3(s3) = self
@@ -69,8 +71,7 @@ impl Store {
                 let presign = Box::pin(s3.presign(checksum, validity));
                 return Ok(Download::Redirect(self.call("get", presign).await?));
             }
-            let (bytes, stream) = self.read_cached((*checksum).into(), None).await?;
-            Ok(Download::Stream { bytes, stream })
+            self.download(checksum, memory, Presence::Required).await
         })
     }
 
@@ -78,19 +79,19 @@ impl Store {
     pub fn find<'a>(
         &'a self,
         checksum: &'a Checksum,
+        memory: Memory,
     ) -> BoxFuture<'a, Result<Option<Download>, StoreError>> {
         Box::pin(async move {
             if matches!(self, Store::S3(s3) if s3.redirect.is_some()) {
                 // A signed URL does not show whether the file exists.
                 return if self.contains(checksum).await? {
-                    Ok(Some(self.get(checksum).await?))
+                    Ok(Some(self.get(checksum, memory).await?))
                 } else {
                     Ok(None)
                 };
             }
-            let read = self.read_for_client((*checksum).into(), None, Presence::Optional);
-            match read.await {
-                Ok((bytes, stream)) => Ok(Some(Download::Stream { bytes, stream })),
+            match self.download(checksum, memory, Presence::Optional).await {
+                Ok(found) => Ok(Some(found)),
                 Err(StoreError::Absent(_)) => Ok(None),
                 Err(error) => Err(error),
             }

@@ -7,7 +7,7 @@
 //! | `records` | record | fixed | never; it is only replaced |
 //!
 //! `disk` and `s3` implement files, objects and the claim. Records are in a [`RecordStore`], and so are backups.
-//! A store in a bucket can have a [`DiskCache`], which serves the downloads of clients.
+//! A store in a bucket can have a [`DiskCache`], which serves the downloads of clients. `popular` keeps small tarballs in memory.
 
 mod bucket;
 mod buffers;
@@ -34,6 +34,7 @@ mod objects;
 mod objects_tests;
 mod open;
 mod page_cache;
+mod popular;
 mod proof;
 mod record_store;
 mod records;
@@ -56,6 +57,7 @@ pub use files::Download;
 pub use folders::{Folders, folder_of};
 pub use layout::SAVED_EVENTS;
 pub use objects::{OBJECT_BYTES_MAX, ObjectWriter, new_object_id};
+pub use popular::Memory;
 pub use proof::Fingerprint;
 pub use record_store::{RecordStore, RecordStoreError};
 pub use source::{OpenSource, Source};

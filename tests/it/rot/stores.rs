@@ -10,6 +10,7 @@ use sha2::{Digest, Sha256};
 use super::Tally;
 use super::damage::{files_below, inflict};
 use crate::object_store_away::s3_store;
+use crate::popular_crates::AS_CLI;
 
 /// Too large for an S3 server to store together with its metadata.
 const SOURCE_BYTES: usize = 24 * 1024;
@@ -37,7 +38,8 @@ async fn publish_all(cluster: &Cluster, packages: &[Package]) {
 async fn delivered(cluster: &Cluster, package: &Package) -> bool {
     let path = format!("/api/v1/crates/{}/{}/download", package.name, package.version);
     let client = cluster.admin();
-    let Ok(answer) = client.try_send(reqwest::Method::GET, &path, None, &[]).await else {
+    // An intact copy in memory would hide the corruption.
+    let Ok(answer) = client.try_send(reqwest::Method::GET, &path, None, AS_CLI).await else {
         return false;
     };
     if answer.status == 200 {

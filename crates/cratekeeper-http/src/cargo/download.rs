@@ -4,23 +4,28 @@ use std::sync::{Arc, LazyLock};
 
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
+use cratekeeper_cluster::TarballEntry;
 use cratekeeper_domain::{Checksum, PackageId};
 use cratekeeper_services::app::{App, ReadAccess};
-use cratekeeper_store::Download;
+use cratekeeper_store::{Download, Memory};
 use futures::TryStreamExt;
 use http::header::LOCATION;
 use http::{HeaderMap, Method};
 use metrics::{Counter, counter};
 
 use crate::error::{ApiError, found};
+use crate::fast_path::{self, ReadyAnswer};
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::downloader::{is_counted, may_record, note_download};
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::{crates, read_access};
+use crate::request::prefetch::memory_for;
 use crate::response::caching::revalidated;
 use crate::response::file::{Content, FileResponse};
-use crate::response::tarball::name_tarball;
+use crate::response::tarball::{name_tarball, whole_tarball};
 use crate::schema::VersionPath;
+
+const ROUTE: &str = "/api/v1/crates/{name}/{version}/download";
 
 static REDIRECTS: LazyLock<Counter> =
     LazyLock::new(|| counter!("cratekeeper_downloads_total", "source" => "redirect"));
@@ -75,24 +80,50 @@ pub async fn send(
         has_ranges: false,
         ..FileResponse::new(&app.store, method, headers, Some(checksum), Some(bytes))
     };
-    let mut response = file.send(|_| open(app, checksum)).await?;
+    let mut response = file.send(|_| open(app, checksum, memory_for(headers))).await?;
+    finish(app, caller, method, &entry, version, &mut response);
+    Ok(response)
+}
 
+/// Answers if the tarball is in memory.
+pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option<ReadyAnswer> {
+    let (name, version) =
+        fast_path::tarball_at(request.uri().path().strip_prefix("/api/v1/crates/")?)?;
+    let KnownReader(caller) = fast_path::downloader(app, request)?;
+    let entry = crates::tarball(app, &visibility_for(app, caller.as_ref()), name, version).ok()?;
+    let bytes = app.store.get_popular(&entry.checksum)?;
+
+    STREAMS.increment(1);
+    SENT_BYTES.increment(bytes.len() as u64);
+    let mut response = whole_tarball(entry.checksum, bytes);
+    finish(app, caller.as_ref(), request.method(), &entry, version, &mut response);
+    Some(ReadyAnswer { route: ROUTE, caller, response })
+}
+
+/// Counts the download, and adds the headers that depend on the crate.
+fn finish<B>(
+    app: &App,
+    caller: Option<&Caller>,
+    method: &Method,
+    entry: &TarballEntry,
+    version: &str,
+    response: &mut Response<B>,
+) {
     let id = entry.name.id();
     let access = read_access(app, &id);
     // A 304 counts, too: a cache asks for each client that downloads its copy.
     if method != Method::HEAD {
         count_download(app, caller, access, &id, version);
     }
-    name_tarball(&mut response, &[entry.name.as_str(), "-", version, ".crate"].concat());
+    name_tarball(response, &[entry.name.as_str(), "-", version, ".crate"].concat());
     if !response.headers().contains_key(LOCATION) {
         // An administrator can remove the version later, so caches must ask before they use their copy.
         revalidated(access, response.headers_mut());
     }
-    Ok(response)
 }
 
-async fn open(app: &App, checksum: Checksum) -> Result<Content, ApiError> {
-    match app.store.get(&checksum).await? {
+async fn open(app: &App, checksum: Checksum, memory: Memory) -> Result<Content, ApiError> {
+    match app.store.get(&checksum, memory).await? {
         Download::Redirect(url) => {
             REDIRECTS.increment(1);
             found(&url).map(Content::Redirect)

@@ -1,12 +1,11 @@
 //! `GET /index/…`: the sparse index. Each request needs one local lookup, because the bytes and the ETag are prepared in advance.
 //!
-//! This is the busiest route, so [`fast_path`] answers before the router if it needs no wait. [`file`] handles all other requests.
+//! This is the busiest route, so [`fast_path()`] answers before the router if it needs no wait. [`file`] handles all other requests.
 
 pub(crate) mod read_only;
 pub(crate) mod wrong_url;
 
 use std::borrow::Cow;
-use std::net::SocketAddr;
 use std::sync::{Arc, LazyLock};
 
 use axum::Json;
@@ -17,31 +16,27 @@ use bytes::Bytes;
 use cratekeeper_api::IndexConfig;
 use cratekeeper_cluster::IndexFile;
 use cratekeeper_domain::name_at_index_path;
-use cratekeeper_services::addresses::OldRequest;
 use cratekeeper_services::app::{App, ReadAccess};
-use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, ETAG, VARY};
-use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
+use http::header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, VARY};
+use http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use http_body_util::Full;
 use metrics::Counter;
 pub use read_only::answer_read_only_api;
 use serde::Serialize;
 pub use wrong_url::without_index_path;
 
-use super::documentation::is_for_docs_host;
 use crate::error::{ApiError, ErrorKind};
+use crate::fast_path::{self, ReadyAnswer};
 use crate::request::caller::Caller;
-use crate::request::credential::reader_now;
 use crate::request::extractors::{KnownReader, Reader, UrlHere};
-use crate::request::log_fields::LogFields;
 use crate::request::lookup::crates;
 use crate::request::probe::end_probe;
 use crate::response::caching::{depends_on_host, freshness};
 use crate::response::compressed::{Encoding, Form, cached_form, compressed};
-use crate::response::{HEADERS_CAPACITY, envelope, etag};
+use crate::response::{HEADERS_CAPACITY, etag};
 
 /// Where Git looks for the branches of a repository at `/index/`.
 const GIT_REFS: &str = "/index/info/refs";
-/// The router's name for the route, which the fast path needs for logs and metrics.
 const ROUTE: &str = "/index/{*path}";
 
 /// Counters for index requests. Looking them up for each request would slow down the busiest path.
@@ -162,33 +157,12 @@ async fn read_file(
     Ok(conditional_response(app, headers, &file, form).map(Body::new))
 }
 
-/// Returns the caller of a request that can skip the router. `None` unless the caller may read, and no middleware would act on the request.
-pub(crate) fn fast_path_reader<B>(app: &App, request: &http::Request<B>) -> Option<LogFields> {
-    let needs_router = request.method() != Method::GET
-        || app.settings.rate_limit.is_some()
-        || app.cluster.is_draining()
-        || envelope::are_traced()
-        || is_for_docs_host(app, request)
-        || request.extensions().get::<OldRequest>().is_some()
-        || end_probe(request.uri(), request.headers()).is_err();
-    if needs_router {
+pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option<ReadyAnswer> {
+    let name = name_at(request.uri().path())?;
+    let KnownReader(caller) = fast_path::reader(app, request)?;
+    if caller.as_ref().is_some_and(Caller::reads_only_some) {
         return None;
     }
-    if app.is_public() && !request.headers().contains_key(AUTHORIZATION) {
-        return Some(LogFields::default());
-    }
-    reader_now(app, request.headers())
-}
-
-/// Answers without the router and its middleware, which cost more than the answer. If it returns `None`, [`file`] handles the
-/// request.
-pub(crate) fn fast_path<B>(
-    app: &App,
-    peer: SocketAddr,
-    request: &http::Request<B>,
-) -> Option<Response<Full<Bytes>>> {
-    let name = name_at(request.uri().path())?;
-    let caller = fast_path_reader(app, request)?;
 
     let headers = request.headers();
     let file = crates::index_file_at_once(app, &name, etag::known_position(headers))?;
@@ -199,7 +173,7 @@ pub(crate) fn fast_path<B>(
 
     let response = conditional_response(app, headers, &file, form);
     OUTCOMES.count(Ok(&response));
-    Some(envelope::fast_path(app, peer, request, ROUTE, caller, response))
+    Some(ReadyAnswer { route: ROUTE, caller, response })
 }
 
 /// Returns 304 if the client has the file, and otherwise its compressed or plain bytes.

@@ -11,21 +11,26 @@ use cratekeeper_mirror::{
     FailureKind, GrowingFileReader, Mirror, MirrorFailure, MirroredTarball, Origin,
 };
 use cratekeeper_services::app::App;
-use cratekeeper_store::{ChunkStream, Download};
-use futures::StreamExt;
+use cratekeeper_store::{ChunkStream, Download, Memory};
+use futures::{FutureExt, StreamExt};
 use http::header::LOCATION;
 use http::{HeaderMap, Method};
 
 use super::lookup;
 use crate::error::{ApiError, found};
+use crate::fast_path::{self, ReadyAnswer};
+use crate::request::caller::Caller;
 use crate::request::client_address::ClientAddress;
 use crate::request::downloader::{downloading_actor, note_download};
 use crate::request::extractors::KnownReader;
+use crate::request::prefetch::memory_for;
 use crate::request::refusal::Requester;
 use crate::response::caching::freshness;
 use crate::response::file::{Content, FileResponse};
-use crate::response::tarball::name_tarball;
+use crate::response::tarball::{name_tarball, whole_tarball};
 use crate::schema::MirroredVersionPath;
+
+const ROUTE: &str = "/upstream/{upstream}/crates/{name}/{version}/download";
 
 /// Download the tarball of a mirrored version.
 ///
@@ -63,14 +68,48 @@ pub(crate) async fn download(
     let requester = Requester { app: &app, caller: reader, address: address.as_deref().copied() };
     let allowed = lookup::tarball(&app, mirror, reader, &path.name, &path.version).await;
     let tarball = allowed.map_err(|error| requester.note_refusal(error))?;
-    // HEAD only makes sure that the tarball is stored.
-    let used = (method != Method::HEAD).then(|| tarball.used());
-    let response = respond(&app, mirror, &method, &headers, tarball).await?;
-    if let Some(used) = used {
-        note_download(&app, reader, &used.krate, &used.version.to_string());
-        app.mirrors.uses.add(downloading_actor(&app, reader), used);
-    }
+    let mut response = respond(&app, mirror, &method, &headers, &tarball).await?;
+    finish(&app, reader, &method, &tarball, &mut response);
     Ok(response)
+}
+
+/// Answers if the tarball is in memory.
+pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option<ReadyAnswer> {
+    let (upstream, path) = request.uri().path().strip_prefix("/upstream/")?.split_once('/')?;
+    let (name, version) = fast_path::tarball_at(path.strip_prefix("crates/")?)?;
+    let KnownReader(caller) = fast_path::downloader(app, request)?;
+    let mirror = lookup::mirror(app, caller.as_ref(), upstream).now_or_never()?.ok()?;
+    // Bytes with this checksum can also be those of a private crate.
+    let tarball = lookup::tarball_at_once(app, mirror, name, version)
+        .filter(|it| mirror.fetches.was_verified(it))?;
+    let bytes = app.store.get_popular(&tarball.checksum)?;
+
+    count(app, mirror, Origin::Cache);
+    mirror.measures.cached_bytes.increment(bytes.len() as u64);
+    let mut response = whole_tarball(tarball.checksum, bytes);
+    finish(app, caller.as_ref(), request.method(), &tarball, &mut response);
+    Some(ReadyAnswer { route: ROUTE, caller, response })
+}
+
+/// Records the download, and adds the headers that depend on the crate.
+fn finish<B>(
+    app: &App,
+    caller: Option<&Caller>,
+    method: &Method,
+    tarball: &MirroredTarball,
+    response: &mut Response<B>,
+) {
+    let version = tarball.version.to_string();
+    // HEAD only makes sure that the tarball is stored.
+    if method != Method::HEAD {
+        note_download(app, caller, &tarball.krate, &version);
+        app.mirrors.uses.add(downloading_actor(app, caller), tarball.used());
+    }
+    name_tarball(response, &[&tarball.name, "-", &version, ".crate"].concat());
+    if !response.headers().contains_key(LOCATION) {
+        // A rule can refuse the version later, so caches must ask before they use their copy.
+        freshness(app, response.headers_mut());
+    }
 }
 
 async fn respond(
@@ -78,7 +117,7 @@ async fn respond(
     mirror: &Arc<Mirror>,
     method: &Method,
     headers: &HeaderMap,
-    tarball: MirroredTarball,
+    tarball: &MirroredTarball,
 ) -> Result<Response, ApiError> {
     let mut file = FileResponse {
         has_ranges: false,
@@ -87,22 +126,16 @@ async fn respond(
     if method == Method::HEAD && !file.is_current() {
         file.bytes = Some(store(app, mirror, tarball.clone()).await?);
     }
-    let mut response = file.send(|_| open(app, mirror, tarball.clone())).await?;
-
-    name_tarball(&mut response, &format!("{}-{}.crate", tarball.name, tarball.version));
-    if !response.headers().contains_key(LOCATION) {
-        // A rule can refuse the version later, so caches must ask before they use their copy.
-        freshness(app, response.headers_mut());
-    }
-    Ok(response)
+    file.send(|_| open(app, mirror, tarball.clone(), memory_for(headers))).await
 }
 
 async fn open(
     app: &App,
     mirror: &Arc<Mirror>,
     tarball: MirroredTarball,
+    memory: Memory,
 ) -> Result<Content, ApiError> {
-    let Some(stored) = find(app, mirror, &tarball).await? else {
+    let Some(stored) = find(app, mirror, &tarball, memory).await? else {
         let fetching = fetch(mirror, tarball)?;
         let _waiting = mirror.fetches.client_waits();
         let (bytes, stream) = fetching.read().await?;
@@ -129,11 +162,12 @@ async fn find(
     app: &App,
     mirror: &Mirror,
     tarball: &MirroredTarball,
+    memory: Memory,
 ) -> Result<Option<Download>, ApiError> {
     if mirror.fetches.is_running(tarball) {
         return Ok(None);
     }
-    match app.store.find(&tarball.checksum).await {
+    match app.store.find(&tarball.checksum, memory).await {
         Ok(Some(found)) => Ok(mirror.fetches.is_verified(tarball).await?.then_some(found)),
         Ok(None) => Ok(None),
         Err(error) if mirror.is_offline() => Err(error.into()),

@@ -1,6 +1,5 @@
 //! `GET /upstream/{upstream}/index/…`: the sparse index of a mirror.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -18,14 +17,14 @@ use http_body_util::Full;
 
 use super::lookup::{self, FoundFile, fresh_for};
 use super::offline_file::{offline_file, unpack};
+use crate::cargo::index::index_response;
 use crate::cargo::index::read_only::read_only_config;
 use crate::cargo::index::wrong_url::refuse_git;
-use crate::cargo::index::{fast_path_reader, index_response};
 use crate::error::ApiError;
+use crate::fast_path::{self, ReadyAnswer};
 use crate::request::extractors::{KnownReader, UrlHere};
 use crate::request::probe::end_probe;
 use crate::response::compressed::{Encoding, accepts_gzip};
-use crate::response::envelope;
 use crate::response::etag;
 
 /// Get the configuration of a mirror.
@@ -143,27 +142,19 @@ pub(crate) async fn git_refs(State(app): State<Arc<App>>, uri: Uri) -> impl Into
 
 /// Where Git looks for the branches of a repository.
 const GIT_REFS: &str = "info/refs";
-
-/// The router's name for the route, which the fast path needs for logs and metrics.
 const ROUTE: &str = "/upstream/{upstream}/index/{*path}";
 
-/// Fast path that skips the router, as for our own index. It answers only if no check of the upstream is due. It does not need to know which
-/// crates the caller can see, because that matters only for mirrored crates that are not recorded yet.
-pub(crate) fn fast_path<B>(
-    app: &App,
-    peer: SocketAddr,
-    request: &http::Request<B>,
-) -> Option<http::Response<Full<Bytes>>> {
+/// Answers only if no check of the upstream is due. Reading limits do not matter, because they concern only mirrored crates that are not
+/// recorded yet.
+pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option<ReadyAnswer> {
     let (upstream, path) = requested(request.uri().path())?;
-    let caller = fast_path_reader(app, request)?;
+    let KnownReader(caller) = fast_path::reader(app, request)?;
     let headers = request.headers();
-    let mirror = lookup::mirror(app, None, upstream).now_or_never()?.ok()?;
+    let mirror = lookup::mirror(app, caller.as_ref(), upstream).now_or_never()?.ok()?;
     let krate = mirror.krate_at(path)?;
     let known_position = etag::known_position(headers);
     let mut file = app.cluster.upstream_file_at_once(&krate, known_position)?;
-    if file.is_private {
-        return None;
-    }
+    lookup::must_be_public(app, &krate, &file).ok()?;
     if mirror.is_offline() {
         file = Arc::clone(file.offline.get()?);
     }
@@ -175,7 +166,7 @@ pub(crate) fn fast_path<B>(
     let bytes = (!is_current).then(|| file.bytes.clone());
     let found = FoundFile { file, from: Origin::Cache, age: Some(age) };
     let response = file_response(app, mirror, &found, Some(Encoding::Gzip), bytes);
-    Some(envelope::fast_path(app, peer, request, ROUTE, caller, response))
+    Some(ReadyAnswer { route: ROUTE, caller, response })
 }
 
 /// Returns the upstream, and the path in its index.

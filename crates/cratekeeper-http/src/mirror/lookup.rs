@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use cratekeeper_cluster::UpstreamFile;
+use cratekeeper_cluster::{DownloadRules, UpstreamFile};
 use cratekeeper_domain::{Feature, Format, PolicyVerdict, Timestamp, UpstreamCrateId, Version};
 use cratekeeper_mirror::{
     FRESH_FOR, FailureKind, Mirror, MirrorFailure, MirroredTarball, Origin, UPDATE_FRESH_FOR,
@@ -107,10 +107,21 @@ async fn recorded_file(
     known_position: Option<u64>,
 ) -> Result<Option<Arc<UpstreamFile>>, ApiError> {
     let recorded = app.cluster.upstream_file(krate, known_position).await?;
-    if recorded.as_ref().is_some_and(|file| file.is_private) {
-        return Err(MirrorFailure::private(krate, &app.settings.registry_name).into());
+    if let Some(file) = &recorded {
+        must_be_public(app, krate, file)?;
     }
     Ok(recorded)
+}
+
+pub(super) fn must_be_public(
+    app: &App,
+    krate: &UpstreamCrateId,
+    file: &UpstreamFile,
+) -> Result<(), ApiError> {
+    if file.is_private {
+        return Err(MirrorFailure::private(krate, &app.settings.registry_name).into());
+    }
+    Ok(())
 }
 
 /// Returns the file after a check that has recorded it up to `sequence`.
@@ -156,7 +167,7 @@ pub(crate) fn hides_own(
         && !app.cluster.policy()?.keeps_private(krate, false, app.cluster.time_ms()))
 }
 
-/// Returns the tarball of a version, unless a rule refuses it. Every download comes through here, also that of a stored tarball.
+/// Returns the tarball of a version, unless a rule refuses it. That also applies to a stored tarball.
 pub async fn tarball(
     app: &App,
     mirror: &Mirror,
@@ -164,10 +175,8 @@ pub async fn tarball(
     name: &str,
     version: &str,
 ) -> Result<MirroredTarball, ApiError> {
-    let krate = mirror.krate(&name.to_ascii_lowercase());
-    let (Some(krate), Ok(version)) = (krate, Version::parse(version)) else {
-        return Err(ApiError::missing("there is no such version"));
-    };
+    let (krate, version) = parse(mirror, name, version)
+        .ok_or_else(|| ApiError::missing("there is no such version"))?;
     let recorded = recorded_file(app, &krate, None).await?;
     let file = match recorded.filter(|file| file.tarballs.contains_key(&version)) {
         Some(file) => {
@@ -188,18 +197,55 @@ pub async fn tarball(
             MirrorFailure::missing(&wanted, krate.upstream())
         }
     })?;
-    if let PolicyVerdict::Denied { rule, until_ms } = &found.rules().verdict {
-        mirror.measures.refusals.deny.increment(1);
-        let verdict = (rule.as_str(), until_ms.map(|ms| Timestamp(ms).to_string()));
-        let (policy, url) = (app.cluster.policy()?, &app.settings.public_url);
-        let refusal = MirrorFailure::refused(&krate, &file.name, &version, verdict, &policy, url);
-        return Err(refusal.into());
-    }
+    let tarball =
+        MirroredTarball { krate, name: file.name.clone(), version, checksum: found.checksum };
+    check_rules(app, &tarball, found.rules())
+        .inspect_err(|_| mirror.measures.refusals.deny.increment(1))?;
     if let Some(rule) = &found.rules().watched_by {
         mirror.measures.refusals.watch.increment(1);
+        let MirroredTarball { krate, version, .. } = &tarball;
         tracing::info!(%krate, %version, rule, "a rule that only watches matches a download");
     }
-    Ok(MirroredTarball { krate, name: file.name.clone(), version, checksum: found.checksum })
+    Ok(tarball)
+}
+
+/// Like [`tarball`], but returns `None` if that would refuse, wait, check the upstream, or log something.
+pub(super) fn tarball_at_once(
+    app: &App,
+    mirror: &Mirror,
+    name: &str,
+    version: &str,
+) -> Option<MirroredTarball> {
+    let (krate, version) = parse(mirror, name, version)?;
+    let file = app.cluster.upstream_file_at_once(&krate, None)?;
+    must_be_public(app, &krate, &file).ok()?;
+    mirror.checks.fresh(&krate, FRESH_FOR)?;
+
+    let found = file.tarballs.get(&version)?;
+    let rules = Some(found.rules()).filter(|it| !it.needs_license && it.watched_by.is_none())?;
+    let tarball =
+        MirroredTarball { krate, name: file.name.clone(), version, checksum: found.checksum };
+    check_rules(app, &tarball, rules).ok()?;
+    Some(tarball)
+}
+
+fn parse(mirror: &Mirror, name: &str, version: &str) -> Option<(UpstreamCrateId, Version)> {
+    Some((mirror.krate(&name.to_ascii_lowercase())?, Version::parse(version).ok()?))
+}
+
+/// Every download comes through here.
+fn check_rules(
+    app: &App,
+    tarball: &MirroredTarball,
+    rules: &DownloadRules,
+) -> Result<(), ApiError> {
+    let PolicyVerdict::Denied { rule, until_ms } = &rules.verdict else {
+        return Ok(());
+    };
+    let MirroredTarball { krate, name, version, .. } = tarball;
+    let verdict = (rule.as_str(), until_ms.map(|ms| Timestamp(ms).to_string()));
+    let (policy, url) = (app.cluster.policy()?, &app.settings.public_url);
+    Err(MirrorFailure::refused(krate, name, version, verdict, &policy, url).into())
 }
 
 /// Returns the index file for a client that knows a version which is not recorded. It comes from a lock file.

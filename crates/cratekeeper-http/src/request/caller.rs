@@ -22,7 +22,7 @@ use crate::error::{ApiError, ErrorKind};
 use crate::limits::TOKEN_CONFIRMATION_TIME_MAX;
 use crate::request::browser::{is_from_page, is_password};
 use crate::request::credential::{
-    CredentialError, KnownClient, count_check, find, is_signed_in, secret_of_session,
+    CredentialError, KnownClient, count_check, find, find_now, is_signed_in, secret_of_session,
 };
 use crate::request::job;
 use crate::request::lacking_members;
@@ -44,7 +44,7 @@ pub struct Caller {
     /// When the request arrived. The credential must be in force at this time.
     time_ms: u64,
     request: RequestId,
-    pub(super) log: Option<LogFields>,
+    pub(crate) log: Option<LogFields>,
     app: Arc<App>,
 }
 
@@ -84,6 +84,11 @@ impl Caller {
     pub fn authenticate(&self) -> Result<Grant<'_>, ApiError> {
         let rules = &self.app.settings.domain.sign_in;
         Ok(self.credential.authenticate(&self.account, &self.access, rules, self.time_ms)?)
+    }
+
+    /// Returns whether the credential can read only the packages that match its patterns.
+    pub(crate) fn reads_only_some(&self) -> bool {
+        self.authenticate().is_ok_and(|grant| grant.reads_only().is_some())
     }
 
     /// Returns whether the caller is a job of a pipeline.
@@ -229,6 +234,22 @@ impl Caller {
         })
     }
 
+    /// Like [`Caller::identify`], but never waits. Returns only a caller with the scope `read`.
+    pub(crate) fn identify_reader_now(app: &Arc<App>, header: &HeaderValue) -> Option<Caller> {
+        if !app.cluster.knows_tokens_now() {
+            return None;
+        }
+        let (_, known) = find_now(app, header)?;
+        let mut caller = Caller::new(app, known, RequestId::default());
+        if is_signed_in(&caller.credential) || caller.require(Scope::Read, None).is_err() {
+            return None;
+        }
+
+        caller.note_token_use();
+        caller.attach_log(LogFields::default());
+        Some(caller)
+    }
+
     /// Identifies the caller with the data of this node, which may be outdated if the node has lost contact.
     pub(super) fn identify_here<'a>(
         parts: &'a Parts,
@@ -283,14 +304,24 @@ impl Caller {
         count_check(outcome);
 
         let mut caller = caller.map_err(CredentialError::into_error)?;
-        if let Some(token) = caller.token().filter(|_| outcome == "accepted") {
-            app.authentication.token_uses.note(token, caller.time_ms);
+        if outcome == "accepted" {
+            caller.note_token_use();
         }
-        caller.log = parts.extensions.get::<LogFields>().cloned();
-        if let Some(log) = &caller.log {
-            log.set_caller(caller.account.login.as_str(), caller.token().cloned());
+        if let Some(log) = parts.extensions.get::<LogFields>() {
+            caller.attach_log(log.clone());
         }
         Ok(caller)
+    }
+
+    fn note_token_use(&self) {
+        if let Some(token) = self.token() {
+            self.app.authentication.token_uses.note(token, self.time_ms);
+        }
+    }
+
+    fn attach_log(&mut self, log: LogFields) {
+        log.set_caller(self.account.login.as_str(), self.token().cloned());
+        self.log = Some(log);
     }
 }
 

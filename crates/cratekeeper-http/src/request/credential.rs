@@ -22,7 +22,6 @@ use crate::request::contact::serves_without_quorum;
 use crate::request::cookies;
 use crate::request::docs_cookie::DocsCookie;
 use crate::request::job::session_of;
-use crate::request::log_fields::LogFields;
 
 /// Maximum number of tokens in [`HASHES`], enough for those in use at the same time.
 const HASHES_MAX: usize = 4_096;
@@ -117,11 +116,12 @@ pub(super) async fn find_reader(
 }
 
 /// Like [`find`], but never waits. Also returns the hash of what the client has sent.
-fn find_now(app: &App, header: &HeaderValue) -> Option<(TokenHash, PresentedCredential)> {
+pub(super) fn find_now(app: &App, header: &HeaderValue) -> Option<(TokenHash, KnownClient)> {
     let secret = secret_in(header.to_str().ok()?).ok()?;
     if is_identity_token(&secret) {
         let job = app.authentication.issuers.verified(&secret, app.cluster.time_ms())?;
-        return Some((TokenHash(job.hash), trusted(app, &job).ok()?));
+        let presented = trusted(app, &job).ok()?;
+        return Some((TokenHash(job.hash), KnownClient { presented, job: Some(job) }));
     }
     let fingerprint = Fingerprint::of(&secret);
     let cached = HASHES.get(&fingerprint);
@@ -133,14 +133,14 @@ fn find_now(app: &App, header: &HeaderValue) -> Option<(TokenHash, PresentedCred
     if cached.is_none() {
         HASHES.put(fingerprint, hash);
     }
-    Some((hash, presented))
+    Some((hash, KnownClient { presented, job: None }))
 }
 
 /// Returns the hash of the credential in `headers`, or in the cookie of a page or documentation, if this node knows it and it is in force.
 pub(crate) fn known_credential(app: &App, headers: &HeaderMap) -> Option<TokenHash> {
     let cookie = || cookies::secret(headers, &app.settings.public_url);
     let (hash, presented) = match headers.get(AUTHORIZATION).cloned().or_else(cookie) {
-        Some(header) => find_now(app, &header)?,
+        Some(header) => find_now(app, &header).map(|(hash, known)| (hash, known.presented))?,
         None => {
             let mut sent = cookies::docs_readers(headers).into_iter();
             sent.find_map(|cookie| Some((cookie.hash, cookie.verify(app).ok()??)))?
@@ -148,36 +148,6 @@ pub(crate) fn known_credential(app: &App, headers: &HeaderMap) -> Option<TokenHa
     };
     grant_now(app, &presented, &app.cluster.access()).ok()?;
     Some(hash)
-}
-
-/// Accepts the credential in `headers` if it may read everything that its account can see, and returns it for the log. Returns `None` if the
-/// answer would need a wait.
-pub(crate) fn reader_now(app: &App, headers: &HeaderMap) -> Option<LogFields> {
-    // This check must come first, as for every read: see `Caller::identify`.
-    if !app.cluster.knows_tokens_now() {
-        return None;
-    }
-    let (_, presented) = find_now(app, headers.get(AUTHORIZATION)?)?;
-    if is_signed_in(&presented.credential) {
-        return None;
-    }
-    let access = app.cluster.access();
-    let grant = grant_now(app, &presented, &access).ok()?;
-    presented.account.permits(grant, Scope::Read, None).ok()?;
-    if grant.reads_only().is_some() {
-        return None;
-    }
-
-    let token = match presented.credential {
-        Credential::Token(token) => Some(token),
-        Credential::Session(_) | Credential::Job { .. } => None,
-    };
-    if let Some(token) = &token {
-        app.authentication.token_uses.note(token, app.cluster.time_ms());
-    }
-    let fields = LogFields::default();
-    fields.set_caller(presented.account.login.as_str(), token);
-    Some(fields)
 }
 
 pub(crate) fn count_check(outcome: &'static str) {

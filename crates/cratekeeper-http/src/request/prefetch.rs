@@ -1,6 +1,7 @@
-//! Recognizes the downloads of `prefetch`. It promises that the store has a file, so the disk cache must not answer them.
+//! Recognizes the downloads of the CLI. `prefetch` promises that the store has a file, and checks want to know that, so no cache may answer them.
 
 use cratekeeper_mirror::public::ReadFrom;
+use cratekeeper_store::Memory;
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue};
 
@@ -12,5 +13,12 @@ pub(crate) fn read_from(headers: &HeaderMap) -> ReadFrom {
         ReadFrom::Store
     } else {
         ReadFrom::Cache
+    }
+}
+
+pub(crate) fn memory_for(headers: &HeaderMap) -> Memory {
+    match read_from(headers) {
+        ReadFrom::Cache => Memory::Used,
+        ReadFrom::Store => Memory::Bypassed,
     }
 }

@@ -17,7 +17,7 @@ pub(crate) struct ExactBytes;
 
 /// Keeps load balancers from compressing a file, because Bazel would hash the compressed bytes. Traefik ignores `no-transform`, but
 /// leaves a response alone that names its encoding.
-pub(super) fn forbid_transformation(response: &mut Response) {
+pub(super) fn forbid_transformation<B>(response: &mut Response<B>) {
     let is_marked = response.extensions().get::<ExactBytes>().is_some();
     let headers = response.headers_mut();
     if !is_marked

@@ -24,6 +24,7 @@ use tracing::field::Empty;
 use tracing::{Instrument, Span};
 
 use crate::error;
+use crate::fast_path::ReadyAnswer;
 use crate::limits::CLIENT_REQUEST_ID_CHARS_MAX;
 use crate::request::browser::is_browser;
 use crate::request::client_address::ClientAddress;
@@ -119,20 +120,19 @@ pub async fn envelope(
     response.map(|body| CountingBody::body(body, sent, (active, rest)))
 }
 
-/// Applies the same processing to an answer of the fast path, which skips the router. `route` is the path as the router names it.
+/// Applies the same processing to an answer of the fast path, which skips the router.
 pub(crate) fn fast_path<B>(
     app: &App,
     peer: SocketAddr,
     request: &Request<B>,
-    route: &'static str,
-    fields: LogFields,
-    mut response: Response<Full<Bytes>>,
+    ReadyAnswer { route, caller, mut response }: ReadyAnswer,
 ) -> Response<Full<Bytes>> {
     // Counted only now, because the router counts the requests that the fast path leaves to it.
-    if fields.login().is_some() {
+    if caller.is_some() {
         count_check("accepted");
     }
 
+    let fields = caller.and_then(|it| it.log).unwrap_or_default();
     let headers = request.headers();
     let client = ClientAddress::resolve(peer, headers, &app.settings.trusted_proxies);
     let mut active = ActiveRequest::new(
@@ -144,6 +144,7 @@ pub(crate) fn fast_path<B>(
         fields,
     );
     active.add_headers(response.headers_mut());
+    forbid_transformation(&mut response);
     active.record_status(response.status().as_u16());
     active.sent.store(response.body().size_hint().lower(), Ordering::Relaxed);
     response

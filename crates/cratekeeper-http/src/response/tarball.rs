@@ -1,13 +1,25 @@
 //! The headers of a response that contains a tarball.
 
-use axum::response::Response;
+use bytes::Bytes;
+use cratekeeper_domain::Checksum;
 use cratekeeper_domain::page_address::encode;
-use http::HeaderValue;
-use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, ETAG};
+use http::{HeaderValue, Response};
+use http_body_util::Full;
+
+use super::{HEADERS_CAPACITY, set_header};
+
+/// Returns what [`super::file::FileResponse`] answers to a plain request for a tarball.
+pub(crate) fn whole_tarball(checksum: Checksum, bytes: Bytes) -> Response<Full<Bytes>> {
+    let mut response = Response::new(Full::new(bytes));
+    response.headers_mut().reserve(HEADERS_CAPACITY);
+    set_header(response.headers_mut(), ETAG, &format!("\"{checksum}\""));
+    response
+}
 
 /// Adds the type and the name, if the response has content. Never sets `content-encoding: gzip`, because curl would decompress the file, and its
 /// checksum would not match.
-pub(crate) fn name_tarball(response: &mut Response, file_name: &str) {
+pub(crate) fn name_tarball<B>(response: &mut Response<B>, file_name: &str) {
     if !response.status().is_success() {
         return;
     }

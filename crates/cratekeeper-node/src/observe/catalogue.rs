@@ -514,6 +514,11 @@ const TARBALLS: &[Metric] = &[
         "Bytes of tarballs read from the store.",
     ),
     counter(
+        "cratekeeper_tarball_memory_hits_total",
+        &[],
+        "Downloads of popular tarballs from memory. With a bucket, they also count as hits of the disk cache.",
+    ),
+    counter(
         "cratekeeper_tarball_streams_failed_total",
         &["outcome"],
         "Tarballs that could not be read completely: `corrupt` (checksum mismatch), `broken` (read error).",

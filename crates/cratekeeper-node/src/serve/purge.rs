@@ -139,6 +139,7 @@ impl Purger {
     async fn purge(&mut self, files: &HashSet<Checksum>) {
         for checksum in files {
             self.pages.forget_file(checksum);
+            self.app.store.forget_popular(checksum);
         }
         self.remove_copies(files.iter().copied().collect()).await;
     }

@@ -1,0 +1,75 @@
+//! Answers the busiest requests before the router, because its middleware costs more than they do: index files, and tarballs in memory.
+//!
+//! It never waits, and never refuses. If a function here returns `None`, the router gets the request. So nothing may be counted before that.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use cratekeeper_services::addresses::OldRequest;
+use cratekeeper_services::app::App;
+use cratekeeper_store::Memory;
+use http::header::{AUTHORIZATION, IF_NONE_MATCH, RANGE};
+use http::{Method, Request, Response};
+use http_body_util::Full;
+
+use crate::cargo::documentation::is_for_docs_host;
+use crate::request::caller::Caller;
+use crate::request::extractors::KnownReader;
+use crate::request::prefetch::memory_for;
+use crate::request::probe::end_probe;
+use crate::response::envelope;
+use crate::{cargo, mirror};
+
+/// An answer that lacks only what [`envelope`] adds.
+pub(crate) struct ReadyAnswer {
+    /// The router's name for the route, for logs and metrics.
+    pub(crate) route: &'static str,
+    pub(crate) caller: Option<Caller>,
+    pub(crate) response: Response<Full<Bytes>>,
+}
+
+pub fn answer<B>(
+    app: &Arc<App>,
+    peer: SocketAddr,
+    request: &Request<B>,
+) -> Option<Response<Full<Bytes>>> {
+    let ready = cargo::index::fast_path(app, request)
+        .or_else(|| cargo::download::fast_path(app, request))
+        .or_else(|| mirror::index::fast_path(app, request))
+        .or_else(|| mirror::download::fast_path(app, request))?;
+    Some(envelope::fast_path(app, peer, request, ready))
+}
+
+/// Returns `None` unless the client may read, and no middleware would act on the request.
+pub(crate) fn reader<B>(app: &Arc<App>, request: &Request<B>) -> Option<KnownReader> {
+    let needs_router = request.method() != Method::GET
+        || app.settings.rate_limit.is_some()
+        || app.cluster.is_draining()
+        || envelope::are_traced()
+        || is_for_docs_host(app, request)
+        || request.extensions().get::<OldRequest>().is_some()
+        || end_probe(request.uri(), request.headers()).is_err();
+    if needs_router {
+        return None;
+    }
+    match request.headers().get(AUTHORIZATION) {
+        Some(header) => Some(KnownReader(Some(Caller::identify_reader_now(app, header)?))),
+        None => app.is_public().then_some(KnownReader(None)),
+    }
+}
+
+/// Like [`reader`], for a whole tarball. This node must not lack an acknowledged removal or rule.
+pub(crate) fn downloader<B>(app: &Arc<App>, request: &Request<B>) -> Option<KnownReader> {
+    let headers = request.headers();
+    let is_plain = !headers.contains_key(RANGE) && !headers.contains_key(IF_NONE_MATCH);
+    if !is_plain || memory_for(headers) == Memory::Bypassed || !app.cluster.is_current() {
+        return None;
+    }
+    reader(app, request)
+}
+
+/// Returns the name and the version in `NAME/VERSION/download`. If they have escapes, they are not valid, and the router decodes them.
+pub(crate) fn tarball_at(path: &str) -> Option<(&str, &str)> {
+    path.strip_suffix("/download")?.split_once('/')
+}
