@@ -1,7 +1,7 @@
 //! Draws ratios of rates as bars, in SVG. The scale is logarithmic, so twice the rate is as far from the baseline as half of it.
 
 /// Width of the labels, and of the area for the bars.
-const LABELS: f64 = 430.0;
+const LABELS: f64 = 480.0;
 const BARS: f64 = 400.0;
 /// Room for the number at the end of a bar.
 const MARGIN: f64 = 56.0;

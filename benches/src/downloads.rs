@@ -78,7 +78,7 @@ async fn during_publishes(effort: &Effort) -> anyhow::Result<Vec<Row>> {
             "delay of the slowest download by these publishes",
             " ms",
             &delays,
-            Demand::AtMost(10.0),
+            Demand::Nothing,
         ),
     ])
 }

@@ -10,7 +10,7 @@ use fastrand::Rng;
 use http::Method;
 
 use super::Effort;
-use super::load::{RepeatedRequest, wrk};
+use super::load::{LOAD, RepeatedRequest, SERVER, wrk};
 use super::node::{Nodes, Setup};
 use super::process::{disk_usage, output, pinned};
 use super::report::{Demand, Row};
@@ -20,8 +20,6 @@ const SMALL: usize = 100;
 /// Number of requests to the full-size registry. They are drawn once.
 const REQUESTS: usize = 20_000;
 const CONNECTIONS: usize = 32;
-const SERVER: Option<&str> = Some("0");
-const LOAD: Option<&str> = Some("1");
 const MIB: f64 = 1024.0 * 1024.0;
 
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
@@ -90,18 +88,19 @@ async fn reading(
     let of_full: Vec<RepeatedRequest> =
         (0..REQUESTS).map(|_| ask(popular(full.crates, &mut rng))).collect();
     let of_small: Vec<RepeatedRequest> = (1..SMALL).map(ask).collect();
-    let ask_both = || {
+    let ask_both = |span| {
         let ask = |nodes: &Nodes, asked: &[RepeatedRequest]| {
             let http = nodes.nodes[0].http;
-            wrk(http, asked, CONNECTIONS, effort.short_rounds().1, LOAD, scratch)
+            wrk(http, asked, CONNECTIONS, span, LOAD, scratch)
         };
         anyhow::Ok((ask(nodes, &of_full)?, ask(&small, &of_small)?))
     };
     // Warm up: a registry in use has answered requests before.
-    ask_both()?;
+    ask_both(effort.span)?;
+    let (rounds, span) = effort.short_rounds();
     let (mut rates, mut p99) = (Vec::new(), Vec::new());
-    for _ in 0..effort.short_rounds().0 {
-        let (ours, theirs) = ask_both()?;
+    for _ in 0..rounds {
+        let (ours, theirs) = ask_both(span)?;
         rates.push((ours.rate, theirs.rate));
         p99.push((ours.p99.as_secs_f64() * 1e3, theirs.p99.as_secs_f64() * 1e3));
     }

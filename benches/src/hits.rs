@@ -1,8 +1,6 @@
 //! Compares downloads of public files that a node has in its cache with nginx as a cache before the same bucket. The node checks a token
 //! and rules, and records each download. Each server runs on one processor, and the load on another.
 
-use std::net::SocketAddr;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
@@ -10,10 +8,10 @@ use anyhow::bail;
 use super::client::download_all;
 use super::distance::away;
 use super::garage::{DISTANCE, Garage};
-use super::load::{RepeatedRequest, h2load, wrk};
+use super::load::{LOAD, SERVER, h2load, read_rate};
 use super::nginx::{Certificate, Nginx};
 use super::node::{Nodes, Setup};
-use super::report::{Demand, Row, progress};
+use super::report::{Demand, Row};
 use super::{Effort, rules};
 use cratekeeper_bench::public_files::PublicFiles;
 use cratekeeper_bench::synthetic::token;
@@ -21,9 +19,6 @@ use cratekeeper_bench::synthetic::token;
 const FILE_BYTES: usize = 50 * 1024;
 const PACKAGES: usize = 100;
 const VERSIONS: usize = 3;
-const CONNECTIONS: usize = 32;
-const SERVER: Option<&str> = Some("0");
-const LOAD: Option<&str> = Some("1");
 /// The node stores public files under this prefix, in the background.
 const OBJECTS: &str = "images";
 const STORED_WITHIN: Duration = Duration::from_secs(120);
@@ -57,13 +52,36 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     download_all(plain.nodes[0].http, &ours).await?;
     download_all(nginx.http, &theirs).await?;
 
-    let race = Race { effort, scratch, ours, theirs };
-    let without_tls = race.row("HTTP/1.1", &plain, nginx.http, Race::http1).await?;
+    // nginx gets this header, too, and ignores it.
+    let bearer = format!("Bearer {}", token().as_str());
+    let http1 = |address, paths, span| {
+        read_rate(address, paths, &[("authorization", &bearer)], span, scratch)
+    };
+    let without_tls = effort
+        .race(
+            &plain.nodes[0],
+            |node, span| http1(node, &ours, span),
+            |span| http1(nginx.http, &theirs, span),
+        )
+        .await?;
+
     plain.nodes[0].stop()?;
     setup.certificate = Some(&certificate);
     let secure = Nodes::start(&effort.cratekeeper, &place, &setup).await?;
-    let with_tls = race.row("TLS and HTTP/2", &secure, nginx.https, Race::http2).await?;
-    Ok(vec![without_tls, with_tls])
+    let http2 = |address, paths, span| h2load(address, paths, Some(&bearer), span, LOAD, scratch);
+    let with_tls = effort
+        .race(
+            &secure.nodes[0],
+            |node, span| http2(node, &ours, span),
+            |span| http2(nginx.https, &theirs, span),
+        )
+        .await?;
+    Ok(vec![row("HTTP/1.1", &without_tls), row("TLS and HTTP/2", &with_tls)])
+}
+
+fn row(protocol: &str, rounds: &[(f64, f64)]) -> Row {
+    let what = format!("download of 50 KiB with a bucket, a token, rules and records, {protocol}");
+    Row::paired(what, "/s", "nginx as a cache", rounds, Demand::Nothing)
 }
 
 /// Returns the paths of their files at the node.
@@ -87,55 +105,4 @@ async fn cached_paths(garage: &Garage, count: usize) -> anyhow::Result<Vec<Strin
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     bail!("the bucket has {} objects instead of {count}", garage.keys(OBJECTS)?.len())
-}
-
-/// The paths of the same files on both sides.
-struct Race<'a> {
-    effort: &'a Effort,
-    scratch: &'a Path,
-    ours: Vec<String>,
-    theirs: Vec<String>,
-}
-
-impl Race<'_> {
-    async fn row(
-        &self,
-        protocol: &str,
-        nodes: &Nodes,
-        nginx: SocketAddr,
-        rate: fn(&Self, SocketAddr, &[String]) -> anyhow::Result<f64>,
-    ) -> anyhow::Result<Row> {
-        let node = &nodes.nodes[0];
-        // This fills what the node keeps in memory.
-        rate(self, node.http, &self.ours)?;
-        node.process()?.idle().await?;
-        progress(&format!("{protocol}: the node has the PID {}", node.process()?.id()));
-
-        let mut rounds = Vec::new();
-        for _ in 0..self.effort.short_rounds().0 {
-            rounds.push((rate(self, node.http, &self.ours)?, rate(self, nginx, &self.theirs)?));
-        }
-        let what =
-            format!("download of 50 KiB with a bucket, a token, rules and records, {protocol}");
-        Ok(Row::paired(what, "/s", "nginx as a cache", &rounds, Demand::Nothing))
-    }
-
-    fn http1(&self, address: SocketAddr, paths: &[String]) -> anyhow::Result<f64> {
-        let one = |path: &String| RepeatedRequest {
-            path: path.clone(),
-            headers: vec![("authorization", bearer())],
-        };
-        let asked: Vec<RepeatedRequest> = paths.iter().map(one).collect();
-        Ok(wrk(address, &asked, CONNECTIONS, self.effort.short_rounds().1, LOAD, self.scratch)?
-            .rate)
-    }
-
-    fn http2(&self, address: SocketAddr, paths: &[String]) -> anyhow::Result<f64> {
-        h2load(address, paths, Some(&bearer()), self.effort.short_rounds().1, LOAD, self.scratch)
-    }
-}
-
-/// nginx gets this header, too, and ignores it.
-fn bearer() -> String {
-    format!("Bearer {}", token().as_str())
 }

@@ -9,7 +9,7 @@ use http::Method;
 
 use super::Effort;
 use super::issuer::Issuer;
-use super::load::{RepeatedRequest, h2load, wrk};
+use super::load::{LOAD, RepeatedRequest, SERVER, h2load, read_rate, wrk};
 use super::nginx::{Certificate, Nginx};
 use super::node::{Nodes, Setup};
 use super::report::{Demand, Row};
@@ -18,8 +18,6 @@ use cratekeeper_bench::synthetic::{Synthetic, token};
 pub(crate) const UNCHANGED: &str = "index GET, 304, HTTP/1.1";
 const CRATES: usize = 100;
 const CONNECTIONS: usize = 32;
-const SERVER: Option<&str> = Some("0");
-const LOAD: Option<&str> = Some("1");
 
 /// One node of a release without TLS, and one with it.
 struct Release {
@@ -33,8 +31,9 @@ struct Side {
     http: SocketAddr,
     https: SocketAddr,
     etags: Vec<String>,
-    /// Goals for the ratio of our rate to that of this side with TLS, and for 304. Otherwise, it is 1.
+    /// Goal for the ratio of our rate to that of this side, with TLS.
     tls_ratio_min: f64,
+    /// The same for 304. For other requests, it is 1.
     unchanged_ratio_min: f64,
 }
 
@@ -180,27 +179,16 @@ fn with_tokens(
     paths: &[String],
     identity_token: &str,
 ) -> anyhow::Result<Vec<Row>> {
-    let asked = |token: Option<&str>| -> Vec<RepeatedRequest> {
-        let header = token.map(|token| ("authorization", token.to_owned()));
-        let one = |path: &String| RepeatedRequest {
-            path: path.clone(),
-            headers: header.clone().into_iter().collect(),
-        };
-        paths.iter().map(one).collect()
+    let rate = |nodes: &Nodes, headers: &[(&'static str, &str)], span| {
+        read_rate(nodes.nodes[0].http, paths, headers, span, scratch)
     };
-    let (rounds, span) = effort.short_rounds();
-    let rate = |nodes: &Nodes, asked: &[RepeatedRequest]| {
-        let address = nodes.nodes[0].http;
-        wrk(address, asked, CONNECTIONS, span, LOAD, scratch).map(|read| read.rate)
+    let compare = |secret: &str| {
+        effort.compare_rates(
+            |span| rate(closed, &[("authorization", secret)], span),
+            |span| rate(open, &[], span),
+        )
     };
-    let (without, with_token) = (asked(None), asked(Some(token().as_str())));
-    let with_identity_token = asked(Some(identity_token));
-    let (mut tokens, mut identity_tokens) = (Vec::new(), Vec::new());
-    for _ in 0..rounds {
-        tokens.push((rate(closed, &with_token)?, rate(open, &without)?));
-        let identified = rate(closed, &with_identity_token)?;
-        identity_tokens.push((identified, rate(open, &without)?));
-    }
+    let (tokens, identity_tokens) = (compare(token().as_str())?, compare(identity_token)?);
     Ok(vec![
         Row::paired(
             "index GET with a token, 200",

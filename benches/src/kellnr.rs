@@ -3,11 +3,13 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
+use anyhow::ensure;
+
 use super::Effort;
 use super::client::Connection;
-use super::load::rate;
+use super::load::{SERVER, rate, read_rate};
 use super::node::{Nodes, Setup};
-use super::private::{SERVER, download_paths, index_paths, publish_crates, read_rate};
+use super::private::{download_paths, index_paths, publish_crates};
 use super::process::{Process, free_address, listening, tool};
 use super::report::{Demand, Row};
 use super::writes::{publish, publishers};
@@ -30,7 +32,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let names = publish_crates(&mut nodes.client(0).await?).await?;
 
     let row = |what, rounds: &[_]| Row::paired(what, "/s", "Kellnr", rounds, Demand::AtLeast(1.0));
-    let (node, secret, mut rows) = (nodes.nodes[0].http, token(), Vec::new());
+    let (secret, mut rows) = (token(), Vec::new());
     for (what, ours, theirs) in [
         (INDEX, index_paths("/index", &names), index_paths("/api/v1/crates", &names)),
         (
@@ -39,10 +41,17 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
             download_paths("/api/v1/crates/dl", &names),
         ),
     ] {
-        let rounds = effort.compare_rates(
-            |span| read_rate(node, &ours, &[("authorization", secret.as_str())], span, scratch),
-            |span| read_rate(kellnr, &theirs, &[("authorization", TOKEN)], span, scratch),
-        )?;
+        // Kellnr answers unknown paths with its web page.
+        let expected = nodes.client(0).await?.get(&ours[0]).await?;
+        let answer = Connection::open(kellnr, TOKEN).await?.get(&theirs[0]).await?;
+        ensure!(answer.first() == expected.first(), "Kellnr does not serve {}", theirs[0]);
+
+        let our_rate = |node, span| {
+            read_rate(node, &ours, &[("authorization", secret.as_str())], span, scratch)
+        };
+        let their_rate =
+            |span| read_rate(kellnr, &theirs, &[("authorization", TOKEN)], span, scratch);
+        let rounds = effort.race(&nodes.nodes[0], our_rate, their_rate).await?;
         rows.push(row(what, &rounds));
     }
 

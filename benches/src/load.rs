@@ -16,27 +16,17 @@ use super::process::{output, pinned};
 /// All servers must use this cipher of TLS 1.3, so that their rates can be compared.
 const CIPHER: &str = "TLS_AES_128_GCM_SHA256";
 
+/// The cores of a server that is measured alone, and of its load.
+pub(crate) const SERVER: Option<&str> = Some("0");
+pub(crate) const LOAD: Option<&str> = Some("1");
+const CONNECTIONS: usize = 32;
+
 /// A request that a reader repeats.
 #[derive(Debug, Clone)]
 pub(crate) struct RepeatedRequest {
     pub(crate) path: String,
     /// Name and value of each header.
     pub(crate) headers: Vec<(&'static str, String)>,
-}
-
-impl RepeatedRequest {
-    /// Returns a request for each path, all with the same headers.
-    pub(crate) fn for_paths(
-        paths: &[String],
-        headers: &[(&'static str, &str)],
-    ) -> Vec<RepeatedRequest> {
-        let headers =
-            Vec::from_iter(headers.iter().map(|(name, value)| (*name, (*value).to_owned())));
-        paths
-            .iter()
-            .map(|path| RepeatedRequest { path: path.clone(), headers: headers.clone() })
-            .collect()
-    }
 }
 
 /// The result of a wrk run.
@@ -80,6 +70,20 @@ pub(crate) fn wrk(
     let rate = word_after("Requests/sec:").context("wrk prints a rate")?.parse()?;
     let p99 = wrk_time(&word_after("99%").context("wrk prints percentiles")?)?;
     Ok(Read { rate, p99 })
+}
+
+/// Like [`wrk`] on the core [`LOAD`], with the same headers for all paths. Returns the requests per second.
+pub(crate) fn read_rate(
+    address: SocketAddr,
+    paths: &[String],
+    headers: &[(&'static str, &str)],
+    span: Duration,
+    scratch: &Path,
+) -> anyhow::Result<f64> {
+    let headers = Vec::from_iter(headers.iter().map(|(name, value)| (*name, (*value).to_owned())));
+    let request = |path: &String| RepeatedRequest { path: path.clone(), headers: headers.clone() };
+    let requests = Vec::from_iter(paths.iter().map(request));
+    Ok(wrk(address, &requests, CONNECTIONS, span, LOAD, scratch)?.rate)
 }
 
 /// The wrk script. It formats all requests once at the start, so that it uses almost no processor time later.

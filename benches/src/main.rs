@@ -41,6 +41,7 @@ mod table;
 mod transfers;
 mod writes;
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -48,16 +49,17 @@ use anyhow::{Context, ensure};
 use clap::{Parser, ValueEnum};
 
 use cratekeeper_bench::synthetic::company::Size;
+use node::Node;
 use report::{Row, progress};
 use table::Table;
 
 /// What to measure, and for how long.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// Run shorter and smaller measurements, which take a few minutes.
+    /// Use less data, and fewer rounds of slow measurements.
     #[arg(long)]
     quick: bool,
-    /// Like `--quick`, with one short round and little data. This only shows that the benchmark works.
+    /// Like `--quick`, with one or two rounds and little data. This only shows that the benchmark works.
     #[arg(long)]
     tiny: bool,
     /// In the part `recall`, send only this many of today's downloads through HTTP, and generate the others.
@@ -204,6 +206,22 @@ impl Effort {
     ) -> anyhow::Result<Vec<(f64, f64)>> {
         let (rounds, span) = self.short_rounds();
         Effort::alternate_for(rounds / 2, || ours(span), || theirs(span))
+    }
+
+    /// Like [`Effort::compare_rates`], once both sides have filled their caches, and the node's background work no longer slows them down.
+    pub(crate) async fn race(
+        &self,
+        node: &Node,
+        ours: impl Fn(SocketAddr, Duration) -> anyhow::Result<f64>,
+        theirs: impl Fn(Duration) -> anyhow::Result<f64>,
+    ) -> anyhow::Result<Vec<(f64, f64)>> {
+        let (_, span) = self.short_rounds();
+        ours(node.http, span)?;
+        theirs(span)?;
+        node.process()?.idle().await?;
+
+        progress(&format!("the node has the PID {}", node.process()?.id()));
+        self.compare_rates(|span| ours(node.http, span), theirs)
     }
 
     /// Times a client against both sides. Nearly all of its time is its own, and varies by a tenth. So there are many rounds, and neither

@@ -12,7 +12,7 @@ use toml::Table;
 
 use super::Effort;
 use super::distance::forward;
-use super::load::{RepeatedRequest, h2load, wrk};
+use super::load::{SERVER, h2load, read_rate};
 use super::nginx::{Certificate, Nginx};
 use super::node::{Node, Nodes, Setup};
 use super::process::disk_usage;
@@ -24,13 +24,10 @@ const ROUND_TRIP: Duration = Duration::from_millis(40);
 const FETCHED: usize = 500;
 /// Crates whose index files are read at full speed.
 const READ: usize = 100;
-const CONNECTIONS: usize = 32;
 /// Crates of which the mirror has only the index files, each with as many versions as those that popular projects need.
 const INDEXED: usize = 3_000;
 const VERSIONS: usize = 60;
 const CLIENTS: usize = 16;
-const SERVER: Option<&str> = Some("0");
-const LOAD: Option<&str> = Some("1");
 const MIB: f64 = 1024.0 * 1024.0;
 /// The path of the mirror in its registry.
 const MIRROR: &str = "/upstream/measured";
@@ -156,25 +153,13 @@ fn warm(
 }
 
 fn index(effort: &Effort, scratch: &Path, nodes: &Nodes) -> anyhow::Result<Row> {
-    let (count, span) = effort.short_rounds();
-    let rate = |mirror: &str, name: fn(usize) -> String| {
-        let asked: Vec<RepeatedRequest> = (0..READ)
-            .map(|number| RepeatedRequest {
-                path: format!("{mirror}/index/{}", index_path(&name(number))),
-                headers: vec![("accept-encoding", "gzip".to_owned())],
-            })
-            .collect();
-        let http = nodes.nodes[0].http;
-        let read = wrk(http, &asked, CONNECTIONS, span, LOAD, scratch)?;
-        anyhow::Ok(read.rate)
+    let rate = |mirror: &str, name: fn(usize) -> String, span| {
+        let path = |number| format!("{mirror}/index/{}", index_path(&name(number)));
+        let paths = Vec::from_iter((0..READ).map(path));
+        read_rate(nodes.nodes[0].http, &paths, &[("accept-encoding", "gzip")], span, scratch)
     };
-    let mut rounds = Vec::new();
-    // The rates differ by less than they vary. So there are more rounds, and neither side is always the first.
-    for _ in 0..count {
-        rounds.push((rate(MIRROR, fetched)?, rate("", own)?));
-        let ours = rate("", own)?;
-        rounds.push((rate(MIRROR, fetched)?, ours));
-    }
+    let rounds =
+        effort.compare_rates(|span| rate(MIRROR, fetched, span), |span| rate("", own, span))?;
     Ok(Row::paired(
         "index GET of mirrored crates",
         "/s",

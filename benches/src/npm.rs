@@ -7,6 +7,7 @@ mod verdaccio;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 use super::Effort;
 use super::load::{RepeatedRequest, wrk};
@@ -100,14 +101,19 @@ fn lists(
 ) -> anyhow::Result<Vec<Row>> {
     let mut rows = Vec::new();
     for (status, is_conditional) in [(200, false), (304, true)] {
-        let rate = |(address, prefix): (SocketAddr, &str), span| {
+        let requests = |(address, prefix): (SocketAddr, &str)| {
             let paths = names.iter().map(|name| format!("{prefix}/{name}"));
-            let requests = paths.map(|path| request(address, path, is_conditional));
-            let asked = requests.collect::<anyhow::Result<Vec<_>>>()?;
-            wrk(address, &asked, CONNECTIONS, span, None, scratch).map(|read| read.rate)
+            paths.map(|path| request(address, path, is_conditional)).collect()
         };
-        let rounds = effort
-            .compare_rates(|span| rate(registries[0], span), |span| rate(registries[1], span))?;
+        let asked: Vec<Vec<_>> =
+            registries.into_iter().map(requests).collect::<anyhow::Result<_>>()?;
+        // wrk does not count the slow requests that a round leaves unfinished.
+        let rate = |side: usize, span: Duration| {
+            anyhow::Ok(
+                wrk(registries[side].0, &asked[side], CONNECTIONS, 3 * span, None, scratch)?.rate,
+            )
+        };
+        let rounds = effort.compare_rates(|span| rate(0, span), |span| rate(1, span))?;
         let what = format!("GET of public npm packages, {status}");
         let demand = Demand::AtLeast(10.0);
         rows.push(Row::paired(what, "/s", "Verdaccio", &rounds, demand));

@@ -34,15 +34,12 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     };
     let document = asked("/npm/@measured%2fui", "application/vnd.npm.install-v1+json");
     let index_file = asked("/index/me/as/measured", "*/*");
-    let (rounds, span) = effort.short_rounds();
-    let rate = |asked: &[RepeatedRequest]| {
+    let rate = |asked: &[RepeatedRequest], span| {
         let address = nodes.nodes[0].http;
         wrk(address, asked, CONNECTIONS, span, Some("1"), scratch).map(|read| read.rate)
     };
-    let mut rates = Vec::new();
-    for _ in 0..rounds {
-        rates.push((rate(&document)?, rate(&index_file)?));
-    }
+    let rates =
+        effort.compare_rates(|span| rate(&document, span), |span| rate(&index_file, span))?;
     Ok(vec![Row::paired(
         "GET of an npm package with 1000 versions",
         "/s",

@@ -1,7 +1,6 @@
 //! Compares the small index files and crates of a private registry with nginx serving the same files. The node requires a token, and stores
 //! crates in a directory. Each server runs on one core, and the load on another.
 
-use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
@@ -10,10 +9,10 @@ use http::Method;
 
 use super::Effort;
 use super::client::{Connection, download_all};
-use super::load::{RepeatedRequest, h2load, wrk};
+use super::load::{LOAD, SERVER, h2load, read_rate};
 use super::nginx::{Certificate, Nginx};
 use super::node::{Nodes, Setup};
-use super::report::{Demand, Row, progress};
+use super::report::{Demand, Row};
 use cratekeeper_bench::package::frame;
 use cratekeeper_bench::public_files::PublicFiles;
 use cratekeeper_bench::synthetic::token;
@@ -24,16 +23,14 @@ pub(crate) const DOWNLOADS: &str = "crates of 50 KiB with a token, HTTP/1.1";
 pub(crate) const DOWNLOADS_WITH_TLS: &str = "crates of 50 KiB with a token, TLS and HTTP/2";
 const MIRRORED: &str = "mirrored crates of 50 KiB with a token, HTTP/1.1";
 const MIRRORED_WITH_TLS: &str = "mirrored crates of 50 KiB with a token, TLS and HTTP/2";
-const LONG_TAIL: &str = "crates of 50 KiB that need ten times the cache in memory";
+const LONG_TAIL: &str = "crates that need ten times the memory cache";
 
 const CRATES: usize = 100;
 /// Ten times the 64 MiB in which a node keeps popular files.
 const LONG_TAIL_CRATES: usize = 13_200;
 /// The manifest and the headers of the archive add about 4 KiB.
 const NOISE_BYTES: usize = 46 * 1024 + 512;
-const CONNECTIONS: usize = 32;
-pub(crate) const SERVER: Option<&str> = Some("0");
-const LOAD: Option<&str> = Some("1");
+const PUBLISHERS: usize = 32;
 
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let directory = tempfile::tempdir()?;
@@ -57,15 +54,18 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
 
     // nginx gets the token, too, and ignores it.
     let secret = token().as_str().to_owned();
+    let row = |what, rounds: &[_], least| {
+        Row::paired(what, "/s", "nginx", rounds, Demand::AtLeast(least))
+    };
     let mut rows = Vec::new();
     for (what, paths, least) in
         [(INDEX, &index, 1.0), (DOWNLOADS, &crates, 0.6), (MIRRORED, &mirrored, 0.6)]
     {
         let rate =
             |address, span| read_rate(address, paths, &[("authorization", &secret)], span, scratch);
-        rows.push(compare(effort, what, least, &plain, nginx.http, rate).await?);
+        let rounds = effort.race(&plain.nodes[0], rate, |span| rate(nginx.http, span)).await?;
+        rows.push(row(what, &rounds, least));
     }
-    rows.push(long_tail(effort, &plain, scratch).await?);
 
     plain.nodes[0].stop()?;
     setup.certificate = Some(&certificate);
@@ -76,8 +76,12 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
         (MIRRORED_WITH_TLS, &mirrored, 1.0),
     ] {
         let rate = |address, span| h2load(address, paths, Some(&secret), span, LOAD, scratch);
-        rows.push(compare(effort, what, least, &secure, nginx.https, rate).await?);
+        let rounds = effort.race(&secure.nodes[0], rate, |span| rate(nginx.https, span)).await?;
+        rows.push(row(what, &rounds, least));
     }
+
+    drop(secure);
+    rows.push(long_tail(effort, scratch).await?);
     Ok(rows)
 }
 
@@ -112,47 +116,20 @@ pub(crate) fn download_paths(prefix: &str, names: &[String]) -> Vec<String> {
     names.iter().map(|name| format!("{prefix}/{name}/1.0.0/download")).collect()
 }
 
-pub(crate) fn read_rate(
-    address: SocketAddr,
-    paths: &[String],
-    headers: &[(&'static str, &str)],
-    span: Duration,
-    scratch: &Path,
-) -> anyhow::Result<f64> {
-    let requests = RepeatedRequest::for_paths(paths, headers);
-    Ok(wrk(address, &requests, CONNECTIONS, span, LOAD, scratch)?.rate)
-}
-
-async fn compare(
-    effort: &Effort,
-    what: &str,
-    ratio_min: f64,
-    nodes: &Nodes,
-    nginx: SocketAddr,
-    rate: impl Fn(SocketAddr, Duration) -> anyhow::Result<f64>,
-) -> anyhow::Result<Row> {
-    let node = &nodes.nodes[0];
-    // The node's background work would slow nginx down, too.
-    rate(node.http, effort.short_rounds().1)?;
-    node.process()?.idle().await?;
-
-    progress(&format!("{what}: the node has the PID {}", node.process()?.id()));
-    let rounds = effort.compare_rates(|span| rate(node.http, span), |span| rate(nginx, span))?;
-    Ok(Row::paired(what, "/s", "nginx", &rounds, Demand::AtLeast(ratio_min)))
-}
-
 /// Downloads crates at random, which causes more turnover than a scan. The baseline is the same node: downloads of the CLI bypass its memory.
-async fn long_tail(effort: &Effort, nodes: &Nodes, scratch: &Path) -> anyhow::Result<Row> {
+async fn long_tail(effort: &Effort, scratch: &Path) -> anyhow::Result<Row> {
+    let setup = Setup { nodes: 1, cpus: SERVER, authenticated: true, ..Setup::default() };
+    let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("long-tail"), &setup).await?;
     let count = if effort.is_tiny { CRATES } else { LONG_TAIL_CRATES };
     let names = Vec::from_iter((0..count).map(|number| format!("tail-{number}")));
-    let shares = names.chunks(count.div_ceil(CONNECTIONS));
+    let shares = names.chunks(count.div_ceil(PUBLISHERS));
     try_join_all(shares.map(async |share| publish(&mut nodes.client(0).await?, share).await))
         .await?;
 
     // The first read of a file computes its SHA-256.
     let (node, paths) = (&nodes.nodes[0], download_paths("/api/v1/crates", &names));
     download_all(node.http, &paths).await?;
-    node.process()?.idle().await?;
+    node.process()?.idle_within(Duration::from_secs(300)).await?;
 
     let secret = token();
     let rate = |agent, span| {

@@ -2,7 +2,7 @@
 
 use super::{chart, index, kellnr, private, writes};
 
-/// The parts that compare cargo's requests with other software.
+/// The parts about index files, small crates and changes.
 pub(crate) const PARTS: [&str; 4] = ["private", "index", "kellnr", "changes"];
 const HEADLINES: [&str; 7] = [
     private::INDEX,

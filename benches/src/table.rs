@@ -69,6 +69,8 @@ impl Table {
     /// Replaces the rows of its parts on the performance page, and updates the summary, its chart and the README from that page.
     pub(crate) fn write(self, repository: &Path) -> anyhow::Result<()> {
         ensure!(!self.0.is_empty(), "cannot write the results: the output has no finished part");
+        let has_machines = self.0.values().all(|it| !it.conditions.machine.is_empty());
+        ensure!(has_machines, "cannot write the results: the output lacks the line `{MACHINE}…`");
         let page = repository.join(PAGE);
         let mut all = Table::parse(&std::fs::read_to_string(&page).context(PAGE)?);
         all.0.extend(self.0);
@@ -96,7 +98,8 @@ impl Table {
 
     /// A full run is preferred, because its name sorts first.
     fn summary(&self) -> Summary<'_> {
-        let sections = self.0.iter().filter(|(name, _)| rank_of(name).is_some());
+        let first_of = |rank| self.0.iter().find(|(name, _)| rank_of(name) == Some(rank));
+        let sections = (0..summary::PARTS.len()).filter_map(first_of);
         Summary::new(sections.flat_map(|(_, section)| &section.rows).map(String::as_str))
     }
 }

@@ -13,7 +13,7 @@ use sha2::{Digest, Sha256};
 use super::Effort;
 use super::client::Connection;
 use super::garage::Garage;
-use super::load::{RepeatedRequest, wrk};
+use super::load::{LOAD, RepeatedRequest, SERVER, wrk};
 use super::nginx::{Certificate, Nginx};
 use super::node::{Nodes, Setup};
 use super::process::output;
@@ -26,8 +26,6 @@ const LARGE_PATH: &str = "/api/v1/crates/large/1.0.0/download";
 const CONCURRENT_DOWNLOADS: usize = 64;
 const DEPENDENCIES_FETCHED: usize = 500;
 const MANY: usize = 1_000;
-const SERVER: Option<&str> = Some("0");
-const LOAD: Option<&str> = Some("1");
 
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let scratch = tempfile::tempdir()?;
@@ -108,9 +106,10 @@ fn race(
     nginx: &Nginx,
     theirs: &str,
 ) -> anyhow::Result<Vec<(f64, f64)>> {
-    let rate = |address, path: &str, span| {
+    let rate = |address, path: &str, span: Duration| {
         let asked = RepeatedRequest { path: path.to_owned(), headers: Vec::new() };
-        anyhow::Ok(wrk(address, &[asked], 4, span, LOAD, scratch)?.rate)
+        // wrk does not count the downloads that a round leaves unfinished.
+        anyhow::Ok(wrk(address, &[asked], 4, 3 * span, LOAD, scratch)?.rate)
     };
     effort.compare_rates(
         |span| rate(nodes.nodes[0].http, LARGE_PATH, span),

@@ -206,7 +206,7 @@ pub(crate) async fn publishers(
     let open = (0..count).map(async |number| {
         anyhow::Ok(Publisher {
             connection: client(number).await?,
-            name: format!("published-{number}"),
+            name: format!("published-{round}-{number}"),
             round,
         })
     });

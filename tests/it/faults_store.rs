@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use crate::popular_crates::{AS_CLI, get_with};
 use bytes::Bytes;
 use cratekeeper_tests::lab::{self, Coverage, FaultyStore, StoreFault, rounds};
 use cratekeeper_tests::{
@@ -176,8 +177,10 @@ async fn no_node_keeps_a_wrong_copy(ground: &Ground, packages: &[Package]) {
         let tarball = package.tarball();
         for place in 0..3 {
             let node = ground.cluster.admin_at(place);
-            let read = node.download(&package.name, "1.0.0").await;
-            assert!(read.expect_ok(&package.name).body == tarball);
+            let path = format!("/api/v1/crates/{}/1.0.0/download", package.name);
+            for headers in [&[], AS_CLI] {
+                assert!(get_with(&node, &path, headers).await.expect_ok(&path).body == tarball);
+            }
         }
     }
 }

@@ -23,6 +23,11 @@ pub(crate) fn closed_with_mirror(upstream: &Upstream) -> Setup {
     mirroring_crates(1, upstream).set("registry.read_access", "authenticated")
 }
 
+/// For tests of the store and the disk cache.
+pub(crate) fn too_large_for_memory(name: &str, version: &str) -> Package {
+    Package::new(name, version).noise(9_000)
+}
+
 async fn count_hits(cluster: &Cluster) -> f64 {
     cluster.nodes[0].metric("cratekeeper_tarball_memory_hits_total").await.unwrap_or_default()
 }
@@ -39,7 +44,7 @@ pub(crate) async fn make_popular(cluster: &Cluster, path: &str) {
     .await;
 }
 
-async fn get_with(client: &Client, path: &str, headers: &[(&str, &str)]) -> Answer {
+pub(crate) async fn get_with(client: &Client, path: &str, headers: &[(&str, &str)]) -> Answer {
     client.try_send(Method::GET, path, None, headers).await.expect("an answer")
 }
 
@@ -81,16 +86,45 @@ pub(crate) async fn rights_and_rules_apply(cluster: &Cluster, upstream: &Upstrea
         assert_status(&leaver, path, 401, "a revoked token works").await;
     }
 
-    admin.set_rules(denying("tongs")).await;
-    // The node forgets its verdicts with each change of the rules. The first request renews them.
-    for _ in 0..2 {
-        assert_status(&reader, &mirrored, 403, "a denied crate comes from memory").await;
+    let licenses = json!([{"name": "licenses", "deny": {"license_outside": ["Apache-2.0"]}}]);
+    let watching = json!([{"name": "watching", "deny": {"crate": "tongs"}, "watch": true}]);
+    for (rules, status) in [(denying("tongs"), 403), (licenses, 403), (watching, 200)] {
+        admin.set_rules(rules).await;
+        // The node forgets its verdicts with each change of the rules. The first request renews them.
+        for _ in 0..2 {
+            assert_status(&reader, &mirrored, status, "a denied crate comes from memory").await;
+        }
     }
+    for (effect, count) in [("deny", 8.0), ("watch", 4.0)] {
+        let name = format!(
+            "cratekeeper_policy_refusals_total{{upstream=\"crates-io\",effect=\"{effect}\"}}"
+        );
+        assert_eq!(cluster.nodes[0].metric(&name).await, Some(count), "{effect}");
+    }
+
     admin.hide("anvils").await;
     assert_status(&reader, ANVILS, 404, "a hidden crate comes from memory").await;
     assert_status(&admin, ANVILS, 200, "its owner is refused").await;
     cluster.cli("package remove anvils@1.0.0 --crate").ok().await;
     assert_status(&admin, ANVILS, 404, "a removed crate comes from memory").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_has_missed_a_removal_sends_nothing_from_memory() {
+    let cluster = Setup::nodes(3).faulty().start().await;
+    cluster.transfer_leader(1).await;
+    let (admin, frozen) = (cluster.admin_at(1), &cluster.nodes[0]);
+    admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
+    make_popular(&cluster, ANVILS).await;
+
+    frozen.hold_up("apply-before-write=sleep(400)").await;
+    frozen.process().signal("STOP");
+    let reason = json!({"reason": "It contained a key."}).to_string();
+    let removal = admin.send(Method::DELETE, "/api/v1/crates/anvils/1.0.0", Some(reason.into()));
+    removal.await.expect_ok("a removal");
+    frozen.process().signal("CONT");
+    let status = frozen.client(NO_TOKEN).get(ANVILS).await.status;
+    assert!([404, 503].contains(&status), "{status}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -123,6 +157,13 @@ async fn a_download_from_memory_is_answered_and_recorded_like_any_other() {
     let counted = admin.get("/api/v1/crates/anvils/downloads").await.json();
     let sent = cluster.nodes[0].metric("cratekeeper_downloads_total{source=\"stream\"}").await;
     assert_eq!(counted["version_downloads"][0]["downloads"].as_f64(), sent, "{counted}");
+
+    let answers = "cratekeeper_upstream_answers_total{upstream=\"crates-io\",what=\"tarball\",from=\"cache\"}";
+    let bytes = "cratekeeper_upstream_tarball_bytes_total{upstream=\"crates-io\",from=\"cache\"}";
+    let read = async |name| cluster.nodes[0].metric(name).await.expect(name);
+    let before = (read(answers).await, read(bytes).await);
+    let size = bob.get(&mirrored).await.body.len() as f64;
+    assert_eq!((read(answers).await, read(bytes).await), (before.0 + 1.0, before.1 + size));
 }
 
 fn lasting_headers(answer: &Answer) -> BTreeMap<&str, Vec<&[u8]>> {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use cratekeeper_domain::Checksum;
-use cratekeeper_store::{Download, Memory, S3Options, Store, StoreError};
+use cratekeeper_store::{Download, MemoryUse, S3Options, Store, StoreError};
 use cratekeeper_tests::lab::{FaultyStore, StoreFault};
 use cratekeeper_tests::{S3Server, Scratch, figure};
 use futures::TryStreamExt;
@@ -72,7 +72,7 @@ async fn open(options: S3Options) -> Store {
 }
 
 async fn read(store: &Store, checksum: &Checksum) -> Result<Vec<u8>, StoreError> {
-    let Download::Stream { bytes, stream } = store.get(checksum, Memory::Bypassed).await? else {
+    let Download::Stream { bytes, stream } = store.get(checksum, MemoryUse::Bypassed).await? else {
         panic!("no redirect was configured");
     };
     let chunks: Vec<_> = stream.try_collect().await?;
@@ -242,7 +242,7 @@ async fn a_presigned_url_returns_the_tarball() {
     let store = open(options).await;
     let bytes = bytes_of_length(1_000_000);
     let checksum = bucket.put(&store, &bytes).await.expect("a put");
-    let Ok(Download::Redirect(address)) = store.get(&checksum, Memory::Bypassed).await else {
+    let Ok(Download::Redirect(address)) = store.get(&checksum, MemoryUse::Bypassed).await else {
         panic!("a redirect was configured");
     };
     let answer = reqwest::get(address).await.expect("the server answers");

@@ -131,11 +131,10 @@ impl<K: Hash + Eq, V: Clone> Entries<K, V> {
         Some(&mut entry.value)
     }
 
-    /// Returns the least recently used value, if there is no room for another one of this size.
+    /// Returns the least recently used value, if another one of this size would exceed the cache's own limit. A full pool does not count,
+    /// because other caches may have older values.
     pub fn oldest_if_full(&self, value_bytes: usize) -> Option<&V> {
-        let bytes = ENTRY_BYTES + value_bytes;
-        let is_full =
-            self.bytes + bytes > self.bytes_max || self.pool.is_some_and(|it| !it.has_room(bytes));
+        let is_full = self.bytes + ENTRY_BYTES + value_bytes > self.bytes_max;
         self.values.peek_lru().filter(|_| is_full).map(|(_, entry)| &entry.value)
     }
 
@@ -228,14 +227,13 @@ mod tests {
     }
 
     #[test]
-    fn a_cache_is_full_if_its_pool_is() {
+    fn a_full_pool_does_not_make_a_cache_full() {
         static SMALL: Pool = Pool::new(|| 5 * MIB);
         let [first, second] = two_caches(&SMALL);
-        fill(&first, 2);
-        assert!(first.lock().oldest_if_full(MIB).is_none());
-
+        fill(&first, 5);
         fill(&second, 2);
-        assert!(first.lock().oldest_if_full(MIB).is_some());
+        assert!(second.lock().oldest_if_full(MIB).is_none());
+        assert!(second.lock().oldest_if_full(14 * MIB).is_some());
     }
 
     #[test]

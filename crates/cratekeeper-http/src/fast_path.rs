@@ -1,14 +1,15 @@
 //! Answers the busiest requests before the router, because its middleware costs more than they do: index files, and tarballs in memory.
 //!
-//! It never waits, and never refuses. If a function here returns `None`, the router gets the request. So nothing may be counted before that.
+//! It never waits, and never refuses. If a function here returns `None`, the router gets the request. So before that, it may only record what can be repeated, like the use of a token.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Instant;
 
 use bytes::Bytes;
 use cratekeeper_services::addresses::OldRequest;
 use cratekeeper_services::app::App;
-use cratekeeper_store::Memory;
+use cratekeeper_store::MemoryUse;
 use http::header::{AUTHORIZATION, IF_NONE_MATCH, RANGE};
 use http::{Method, Request, Response};
 use http_body_util::Full;
@@ -34,11 +35,12 @@ pub fn answer<B>(
     peer: SocketAddr,
     request: &Request<B>,
 ) -> Option<Response<Full<Bytes>>> {
+    let started = Instant::now();
     let ready = cargo::index::fast_path(app, request)
         .or_else(|| cargo::download::fast_path(app, request))
         .or_else(|| mirror::index::fast_path(app, request))
         .or_else(|| mirror::download::fast_path(app, request))?;
-    Some(envelope::fast_path(app, peer, request, ready))
+    Some(envelope::fast_path(app, peer, request, started, ready))
 }
 
 /// Returns `None` unless the client may read, and no middleware would act on the request.
@@ -63,13 +65,13 @@ pub(crate) fn reader<B>(app: &Arc<App>, request: &Request<B>) -> Option<KnownRea
 pub(crate) fn downloader<B>(app: &Arc<App>, request: &Request<B>) -> Option<KnownReader> {
     let headers = request.headers();
     let is_plain = !headers.contains_key(RANGE) && !headers.contains_key(IF_NONE_MATCH);
-    if !is_plain || memory_for(headers) == Memory::Bypassed || !app.cluster.is_current() {
+    if !is_plain || memory_for(headers) == MemoryUse::Bypassed || !app.cluster.is_current() {
         return None;
     }
     reader(app, request)
 }
 
-/// Returns the name and the version in `NAME/VERSION/download`. If they have escapes, they are not valid, and the router decodes them.
+/// Returns the name and the version in `NAME/VERSION/download`. Percent-encoded ones fail to parse, so the router handles them.
 pub(crate) fn tarball_at(path: &str) -> Option<(&str, &str)> {
     path.strip_suffix("/download")?.split_once('/')
 }

@@ -21,7 +21,7 @@ impl Fetches {
         Ok(is_verified)
     }
 
-    /// Like [`Fetches::is_verified`], but only remembers its answers.
+    /// Like [`Fetches::is_verified`], but uses only its cached results.
     pub fn was_verified(&self, tarball: &MirroredTarball) -> bool {
         self.fetcher.verified.peek(tarball).is_some()
     }

@@ -191,11 +191,6 @@ impl DiskCache {
         })
     }
 
-    /// For a download from memory. Without it, the share of hits would fall when files become popular.
-    pub(crate) fn count_hit(&self) {
-        self.0.measures.hits.increment(1);
-    }
-
     async fn load(self) {
         let cache = self.clone();
         let listed = spawn_blocking(move || cache.0.directory.list()).await;

@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use crate::cache::Presence;
 use crate::error::StoreError;
 use crate::health::SHARED_PATIENCE;
-use crate::popular::Memory;
+use crate::popular::MemoryUse;
 use crate::source::Source;
 use crate::store::Store;
 use crate::verified::ChunkStream;
@@ -62,7 +62,7 @@ impl Store {
     pub fn get<'a>(
         &'a self,
         checksum: &'a Checksum,
-        memory: Memory,
+        memory: MemoryUse,
     ) -> BoxFuture<'a, Result<Download, StoreError>> {
         Box::pin(async move {
             if let Store::S3(s3) = self
@@ -79,7 +79,7 @@ impl Store {
     pub fn find<'a>(
         &'a self,
         checksum: &'a Checksum,
-        memory: Memory,
+        memory: MemoryUse,
     ) -> BoxFuture<'a, Result<Option<Download>, StoreError>> {
         Box::pin(async move {
             if matches!(self, Store::S3(s3) if s3.redirect.is_some()) {

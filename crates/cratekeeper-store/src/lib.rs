@@ -57,7 +57,7 @@ pub use files::Download;
 pub use folders::{Folders, folder_of};
 pub use layout::SAVED_EVENTS;
 pub use objects::{OBJECT_BYTES_MAX, ObjectWriter, new_object_id};
-pub use popular::Memory;
+pub use popular::MemoryUse;
 pub use proof::Fingerprint;
 pub use record_store::{RecordStore, RecordStoreError};
 pub use source::{OpenSource, Source};

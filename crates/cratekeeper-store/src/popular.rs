@@ -1,7 +1,7 @@
 //! Keeps small tarballs in memory while clients download them often. It knows only bytes: callers decide who may have them.
 //!
 //! A file is admitted at its second download. If memory is full, it must have had both since the least recently used file had its last one.
-//! So a scan displaces nothing, even if it repeats.
+//! So a scan displaces no file in use, even if it repeats.
 
 use std::mem;
 use std::sync::{Arc, LazyLock};
@@ -24,7 +24,7 @@ use crate::{ChunkStream, Download, Store, StoreError};
 /// A slow client keeps a file in memory even after its eviction, so a file must not need much more than a stream. For larger ones, the time
 /// to send them matters more than the time to open them.
 const FILE_BYTES_MAX: usize = 256 * 1024;
-/// After this time, a file is read again. So the loss of a popular file is reported, and the disk cache sees that its copy is in use.
+/// After this time, a file is read again. So the disk cache sees that its copy is in use. Without a copy, the loss of the file is reported.
 const REREAD_AFTER: Duration = Duration::from_secs(5 * 60);
 /// Number of other files whose last download is known. They need about 2 MiB.
 const CANDIDATES_MAX: usize = 16_384;
@@ -34,8 +34,8 @@ static HITS: LazyLock<Counter> =
 
 /// Whether a download may come from memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Memory {
-    Used,
+pub enum MemoryUse {
+    Allowed,
     /// The download does not make the file more popular either.
     Bypassed,
 }
@@ -113,9 +113,6 @@ impl Store {
     pub fn get_popular(&self, checksum: &Checksum) -> Option<Bytes> {
         let bytes = self.popular().get(checksum)?;
         HITS.increment(1);
-        if let Some(cache) = self.cache() {
-            cache.count_hit();
-        }
         Some(bytes)
     }
 
@@ -124,14 +121,18 @@ impl Store {
         self.popular().files.remove(checksum);
     }
 
+    pub fn forget_all_popular(&self) {
+        self.popular().files.clear();
+    }
+
     /// Returns a file from memory, or else from the disk cache or the store.
     pub(crate) async fn download(
         &self,
         checksum: &Checksum,
-        memory: Memory,
+        memory: MemoryUse,
         presence: Presence,
     ) -> Result<Download, StoreError> {
-        if memory == Memory::Used
+        if memory == MemoryUse::Allowed
             && let Some(content) = self.get_popular(checksum)
         {
             return Ok(Download::Stream {
@@ -141,14 +142,17 @@ impl Store {
         }
         let (bytes, stream) = self.read_for_client((*checksum).into(), None, presence).await?;
         let stream = match memory {
-            Memory::Used => self.popular().offer(*checksum, bytes, stream),
-            Memory::Bypassed => stream,
+            MemoryUse::Allowed => self.popular().offer(*checksum, bytes, stream),
+            MemoryUse::Bypassed => stream,
         };
         Ok(Download::Stream { bytes, stream })
     }
 
     fn popular(&self) -> &PopularFiles {
-        &self.proven().popular
+        match self {
+            Store::Disk(disk) => &disk.popular,
+            Store::S3(s3) => &s3.popular,
+        }
     }
 }
 

@@ -13,7 +13,6 @@ use cratekeeper_domain::Checksum;
 use crc32c::crc32c_append;
 
 use crate::cache::Scans;
-use crate::popular::PopularFiles;
 
 /// Maximum number of entries. They use a few MiB.
 const TARBALLS_MAX: usize = 32_768;
@@ -55,7 +54,6 @@ impl Write for Fingerprint {
 pub(crate) struct VerifiedFiles {
     whole: Arc<SizedCache<Checksum, Fingerprint>>,
     pub(crate) scans: Scans,
-    pub(crate) popular: PopularFiles,
 }
 
 impl Default for VerifiedFiles {
@@ -63,7 +61,6 @@ impl Default for VerifiedFiles {
         VerifiedFiles {
             whole: Arc::new(SizedCache::with_entries(TARBALLS_MAX)),
             scans: Scans::default(),
-            popular: PopularFiles::default(),
         }
     }
 }

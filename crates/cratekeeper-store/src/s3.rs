@@ -20,6 +20,7 @@ use crate::cache::DiskCache;
 use crate::condition::Condition;
 use crate::error::{StoreError, StoreResult};
 use crate::layout::OBJECTS;
+use crate::popular::PopularFiles;
 use crate::proof::VerifiedFiles;
 use crate::source::Source;
 #[cfg(not(feature = "simulation"))]
@@ -38,6 +39,7 @@ pub struct S3 {
     pub(crate) claimed: Arc<AtomicBool>,
     pub(crate) condition: Arc<Condition>,
     pub(crate) proven: VerifiedFiles,
+    pub(crate) popular: PopularFiles,
     /// Tarballs that this process could not read. They are stored again, because the metadata of an object stays the same if its bytes
     /// become corrupt.
     unreadable: Arc<SizedCache<Checksum, ()>>,
@@ -68,6 +70,7 @@ impl S3 {
             claimed: Arc::default(),
             condition: Arc::default(),
             proven: VerifiedFiles::default(),
+            popular: PopularFiles::default(),
             unreadable: Arc::new(SizedCache::with_entries(UNREADABLE_MAX)),
             in_backup: false,
             cache: None,

@@ -15,6 +15,7 @@ use serde_json::json;
 
 use super::cached;
 use crate::closed_registries::{export, import, offline};
+use crate::popular_crates::too_large_for_memory;
 
 async fn wait_for_crates(node: &Node, count: usize) {
     wait_until(&format!("{} has {count} crates", node.name), async || {
@@ -49,8 +50,8 @@ async fn every_node_serves_crates_without_the_bucket() {
     let admin = cluster.admin_at(1);
 
     for version in ["1.0.0", "1.0.1"] {
-        admin.publish(&Package::new("anvils", version)).await.expect_ok("a publish");
-        upstream.add(&Package::new("serde", version));
+        admin.publish(&too_large_for_memory("anvils", version)).await.expect_ok("a publish");
+        upstream.add(&too_large_for_memory("serde", version));
     }
     admin.send(Method::HEAD, &mirrored_crate_path("serde", "1.0.1"), None).await.expect_ok("serde");
     for node in &cluster.nodes {

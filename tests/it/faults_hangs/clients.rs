@@ -8,6 +8,7 @@ use futures::future::join_all;
 use reqwest::Method;
 
 use super::site::Site;
+use crate::popular_crates::too_large_for_memory;
 
 pub(super) const COLUMNS: [&str; 5] =
     ["builds", "uncached files", "publishing", "new public crates", "sign-in"];
@@ -32,7 +33,8 @@ impl Clients {
             names: Cell::new(0),
         };
 
-        let name = clients.new_crate().await;
+        let name = clients.new_name();
+        clients.http.publish(&too_large_for_memory(&name, "1.0.0")).await.expect_ok(&name);
         for place in 0..cluster.nodes.len() {
             cluster.admin_at(place).download(&name, "1.0.0").await.expect_ok(&name);
         }

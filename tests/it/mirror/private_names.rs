@@ -11,6 +11,7 @@ use reqwest::Method;
 use tokio::sync::Notify;
 
 use super::cargo_with_mirror;
+use crate::popular_crates::make_popular;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn private_names_are_never_sent_upstream() {
@@ -191,6 +192,7 @@ async fn hidden_crates_look_like_missing_ones_of_the_upstream() {
 
     let allow = ["policy", "allow", "crates-io/secret-key", "--reason", "a fork"];
     cluster.cli(&allow).ok().await;
+    make_popular(&cluster, "/api/v1/crates/secret-key/1.0.0/download").await;
     no_index_opens_private_tarballs(&bob, &upstream, &secret).await;
     public_pages_do_not_lead_to_private_copies(&cluster, &bob, &upstream).await;
 }

@@ -170,7 +170,10 @@ async fn read(cluster: &Cluster, place: usize, name: &str) {
     let again = reader.try_send(Method::GET, &path, None, &headers).await;
     again.expect("an answer").expect_status(304);
     reader.get("/index/ab/se/absent").await.expect_status(404);
-    reader.download(name, "1.0.0").await.expect_ok("a download");
+    // The third one comes from memory.
+    for _ in 0..3 {
+        reader.download(name, "1.0.0").await.expect_ok("a download");
+    }
     reader.get(&format!("/crates/{name}")).await.expect_ok("the page of a crate");
 }
 

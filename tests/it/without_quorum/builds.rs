@@ -3,11 +3,12 @@
 use std::path::PathBuf;
 
 use cratekeeper_tests::{
-    Cargo, Cluster, Package, S3Server, Scratch, Upstream, mirrored_crate_path, mirrored_index_path,
+    Cargo, Cluster, S3Server, Scratch, Upstream, mirrored_crate_path, mirrored_index_path,
     wait_until,
 };
 
 use super::{CHANGE_ERROR, kill_others, restart, setup, wait_serving_without_quorum};
+use crate::popular_crates::too_large_for_memory;
 
 /// A registry like that of README.md, and a project with a private and a mirrored dependency.
 struct Site {
@@ -23,7 +24,7 @@ impl Site {
     /// No client downloads the private crate, and only the last node serves the mirrored one.
     async fn start() -> Site {
         let (scratch, upstream) = (Scratch::new(), Upstream::start().await);
-        upstream.add(&Package::new("tongs", "1.0.0"));
+        upstream.add(&too_large_for_memory("tongs", "1.0.0"));
         let garage = S3Server::garage(&scratch).await;
         let nodes = setup(3)
             .balanced()

@@ -47,11 +47,6 @@ impl Pool {
         self.insertions.load(Relaxed)
     }
 
-    /// Room that the last step has freed does not count.
-    pub(super) fn has_room(&self, bytes: usize) -> bool {
-        self.bytes.load(Relaxed) + bytes + STEP_BYTES <= (self.bytes_max)()
-    }
-
     pub(super) fn add(&self, bytes: usize) {
         self.insertions.fetch_add(1, Relaxed);
         self.bytes.fetch_add(bytes, Relaxed);

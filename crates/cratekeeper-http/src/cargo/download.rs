@@ -7,7 +7,7 @@ use axum::response::Response;
 use cratekeeper_cluster::TarballEntry;
 use cratekeeper_domain::{Checksum, PackageId};
 use cratekeeper_services::app::{App, ReadAccess};
-use cratekeeper_store::{Download, Memory};
+use cratekeeper_store::{Download, MemoryUse};
 use futures::TryStreamExt;
 use http::header::LOCATION;
 use http::{HeaderMap, Method};
@@ -122,7 +122,7 @@ fn finish<B>(
     }
 }
 
-async fn open(app: &App, checksum: Checksum, memory: Memory) -> Result<Content, ApiError> {
+async fn open(app: &App, checksum: Checksum, memory: MemoryUse) -> Result<Content, ApiError> {
     match app.store.get(&checksum, memory).await? {
         Download::Redirect(url) => {
             REDIRECTS.increment(1);

@@ -11,7 +11,7 @@ use cratekeeper_mirror::{
     FailureKind, GrowingFileReader, Mirror, MirrorFailure, MirroredTarball, Origin,
 };
 use cratekeeper_services::app::App;
-use cratekeeper_store::{ChunkStream, Download, Memory};
+use cratekeeper_store::{ChunkStream, Download, MemoryUse};
 use futures::{FutureExt, StreamExt};
 use http::header::LOCATION;
 use http::{HeaderMap, Method};
@@ -133,7 +133,7 @@ async fn open(
     app: &App,
     mirror: &Arc<Mirror>,
     tarball: MirroredTarball,
-    memory: Memory,
+    memory: MemoryUse,
 ) -> Result<Content, ApiError> {
     let Some(stored) = find(app, mirror, &tarball, memory).await? else {
         let fetching = fetch(mirror, tarball)?;
@@ -162,7 +162,7 @@ async fn find(
     app: &App,
     mirror: &Mirror,
     tarball: &MirroredTarball,
-    memory: Memory,
+    memory: MemoryUse,
 ) -> Result<Option<Download>, ApiError> {
     if mirror.fetches.is_running(tarball) {
         return Ok(None);

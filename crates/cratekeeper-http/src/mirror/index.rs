@@ -144,7 +144,7 @@ pub(crate) async fn git_refs(State(app): State<Arc<App>>, uri: Uri) -> impl Into
 const GIT_REFS: &str = "info/refs";
 const ROUTE: &str = "/upstream/{upstream}/index/{*path}";
 
-/// Answers only if no check of the upstream is due. Reading limits do not matter, because they concern only mirrored crates that are not
+/// Answers only if no check of the upstream is due. Read permissions do not matter, because they concern only mirrored crates that are not
 /// recorded yet.
 pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option<ReadyAnswer> {
     let (upstream, path) = requested(request.uri().path())?;

@@ -233,7 +233,7 @@ fn parse(mirror: &Mirror, name: &str, version: &str) -> Option<(UpstreamCrateId,
     Some((mirror.krate(&name.to_ascii_lowercase())?, Version::parse(version).ok()?))
 }
 
-/// Every download comes through here.
+/// Fails if a rule denies the version.
 fn check_rules(
     app: &App,
     tarball: &MirroredTarball,

@@ -49,7 +49,7 @@ pub(crate) fn is_counted(app: &App, caller: Option<&Caller>) -> bool {
 /// Returns whether the caller pulls images only to list their contents.
 pub(crate) fn lists_contents(caller: Option<&Caller>) -> bool {
     let grant = caller.and_then(|caller| caller.authenticate().ok());
-    grant.is_some_and(|it| Scope::are_of_worker(&it.scopes))
+    grant.is_some_and(|it| Scope::are_of_worker(it.scopes))
 }
 
 /// Notes that a client has a version, for recalls and the request log. Never waits.

@@ -1,7 +1,8 @@
-//! Recognizes the downloads of the CLI. `prefetch` promises that the store has a file, and checks want to know that, so no cache may answer them.
+//! Recognizes the downloads of the CLI. `prefetch` promises that the store has a public file, so the disk cache must not answer them.
+//! Checks download crates, so memory must not answer those.
 
 use cratekeeper_mirror::public::ReadFrom;
-use cratekeeper_store::Memory;
+use cratekeeper_store::MemoryUse;
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue};
 
@@ -16,9 +17,9 @@ pub(crate) fn read_from(headers: &HeaderMap) -> ReadFrom {
     }
 }
 
-pub(crate) fn memory_for(headers: &HeaderMap) -> Memory {
+pub(crate) fn memory_for(headers: &HeaderMap) -> MemoryUse {
     match read_from(headers) {
-        ReadFrom::Cache => Memory::Used,
-        ReadFrom::Store => Memory::Bypassed,
+        ReadFrom::Cache => MemoryUse::Allowed,
+        ReadFrom::Store => MemoryUse::Bypassed,
     }
 }

@@ -125,6 +125,7 @@ pub(crate) fn fast_path<B>(
     app: &App,
     peer: SocketAddr,
     request: &Request<B>,
+    started: Instant,
     ReadyAnswer { route, caller, mut response }: ReadyAnswer,
 ) -> Response<Full<Bytes>> {
     // Counted only now, because the router counts the requests that the fast path leaves to it.
@@ -143,6 +144,7 @@ pub(crate) fn fast_path<B>(
         Some(client),
         fields,
     );
+    active.started = started;
     active.add_headers(response.headers_mut());
     forbid_transformation(&mut response);
     active.record_status(response.status().as_u16());

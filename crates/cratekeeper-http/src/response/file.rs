@@ -54,6 +54,10 @@ pub enum Content {
     Redirect(Response),
 }
 
+pub(super) fn etag_of(checksum: Checksum) -> String {
+    format!("\"{checksum}\"")
+}
+
 impl Content {
     pub fn new<E: Into<BoxError>>(
         bytes: Option<u64>,
@@ -87,7 +91,7 @@ impl<'a> FileResponse<'a> {
             method,
             headers,
             checksum,
-            etag: checksum.map(|it| format!("\"{it}\"")),
+            etag: checksum.map(etag_of),
             bytes,
             modified_ms: None,
             is_fixed: true,

@@ -7,13 +7,14 @@ use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, ETAG};
 use http::{HeaderValue, Response};
 use http_body_util::Full;
 
+use super::file::etag_of;
 use super::{HEADERS_CAPACITY, set_header};
 
 /// Returns what [`super::file::FileResponse`] answers to a plain request for a tarball.
 pub(crate) fn whole_tarball(checksum: Checksum, bytes: Bytes) -> Response<Full<Bytes>> {
     let mut response = Response::new(Full::new(bytes));
     response.headers_mut().reserve(HEADERS_CAPACITY);
-    set_header(response.headers_mut(), ETAG, &format!("\"{checksum}\""));
+    set_header(response.headers_mut(), ETAG, &etag_of(checksum));
     response
 }
 

@@ -516,7 +516,7 @@ const TARBALLS: &[Metric] = &[
     counter(
         "cratekeeper_tarball_memory_hits_total",
         &[],
-        "Downloads of popular tarballs from memory. With a bucket, they also count as hits of the disk cache.",
+        "Downloads of popular tarballs from memory. They need neither the store nor the disk cache.",
     ),
     counter(
         "cratekeeper_tarball_streams_failed_total",

@@ -146,6 +146,7 @@ impl Purger {
 
     async fn clear(&mut self) {
         self.pages.forget_files();
+        self.app.store.forget_all_popular();
         if let Some(cache) = self.app.store.cache() {
             let all = cache.checksums().await;
             self.remove_copies(all).await;

@@ -24,7 +24,7 @@ use super::fill::PAUSE;
 use super::{DiskCache, STALL_PAUSE};
 use crate::faulty_s3::{Call, Fault, FaultyS3};
 use crate::layout::{OBJECTS, name_of};
-use crate::{ChunkStream, FileKey, Memory, Store, StoreError, StoredFile, new_object_id};
+use crate::{ChunkStream, FileKey, MemoryUse, Store, StoreError, StoredFile, new_object_id};
 
 const BLOCK: usize = BLOCK_BYTES as usize;
 const LARGE: usize = 3 * BLOCK + 1000;
@@ -356,7 +356,7 @@ async fn failures_of_the_bucket_reach_the_caller_as_without_a_cache() {
     let read = |file| tested.store.read_cached(file, None);
     assert!(matches!(read(absent.into()).await, Err(StoreError::Absent(_))));
     assert_eq!(tested.requests(), 1);
-    assert!(tested.store.find(&absent, Memory::Bypassed).await.unwrap().is_none());
+    assert!(tested.store.find(&absent, MemoryUse::Bypassed).await.unwrap().is_none());
 
     let file = tested.object(b"content");
     tested.s3.fail(Call::Other, Fault::error(403, "AccessDenied"));

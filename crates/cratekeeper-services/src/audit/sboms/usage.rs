@@ -54,7 +54,6 @@ pub(super) struct UsedPackage {
 }
 
 /// The lists of a release that the index has.
-#[derive(Default)]
 pub(super) struct ReleaseLists<'a> {
     pub(super) lists: Vec<&'a IndexedList>,
     /// A sentence about the first gap that they leave.
@@ -135,7 +134,7 @@ impl Usage {
         id: &PackageId,
         release: &UsedRelease,
     ) -> Result<ReleaseLists<'a>, ReadError> {
-        let ReleaseLists { mut lists, mut gap, mut is_partial } = ReleaseLists::default();
+        let (mut lists, mut gap, mut is_partial) = (Vec::new(), None::<String>, false);
         for (part, is_container) in self.parts_of(release) {
             let sboms = app.cluster.sboms(id, &part)?;
             let indexed = |origin| index.lists.get(&(sboms.of(origin)?.list.checksum, origin));

@@ -21,7 +21,7 @@ use super::inventory::Inventory;
 use super::survey::Forecast;
 use crate::app::App;
 
-/// Maximum number of plans for people at the same time. Each needs a thread, and all releases of its packages in memory.
+/// Maximum number of packages that are planned for people at the same time. Each needs a thread, and all its releases in memory.
 const PLANS_MAX: usize = 2;
 /// Pages must work without the blob storage.
 const BUILD_TIMES_WITHIN: Duration = Duration::from_secs(1);
@@ -79,17 +79,18 @@ pub fn plan<'a>(
             let holds = forecast.as_ref().map(|it| it.holds_of(&package));
             Ok(releases(&package, &inventory, &basis, holds.unwrap_or_default()))
         };
-        if_ready(plan_in_turn(planning.boxed()).await)
+        if_ready(plan_with_permit(&PLANS, planning.boxed()).await)
     }
     .boxed()
 }
 
-/// Waits for a turn, and holds it until the work has ended, even if no one waits for that anymore.
-pub(super) async fn plan_in_turn<T: Send + 'static>(
+/// Plans on a thread of its own. Holds a permit until the work has ended, even if no one waits for that anymore.
+pub(super) async fn plan_with_permit<T: Send + 'static>(
+    permits: &'static Semaphore,
     planning: BoxFuture<'static, anyhow::Result<T>>,
 ) -> anyhow::Result<T> {
-    let turn = PLANS.acquire().await;
-    on_own_thread(planning.inspect(move |_| drop(turn)).boxed()).await
+    let permit = permits.acquire().await;
+    on_own_thread(planning.inspect(move |_| drop(permit)).boxed()).await
 }
 
 /// Returns the day of deletion and the rule for each release whose mark still counts. Starts no pass. `None` means the same as for [`plan`].

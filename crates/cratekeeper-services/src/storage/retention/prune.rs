@@ -12,17 +12,21 @@ use cratekeeper_domain::{
 use cratekeeper_formats::retention::{ReleaseFacts, RetentionOutcome, StayReason, Unit, plan};
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use tokio::sync::Semaphore;
 use tokio::task::yield_now;
 
 use super::basis::Basis;
 use super::build_times;
 use super::dependencies::{Departure, Departures, NEVER, Outlines, Protection};
 use super::inventory::Inventory;
-use super::package_plan::plan_in_turn;
+use super::package_plan::plan_with_permit;
 use crate::app::App;
 
 const SEE_FORCE: &str = "(see --force)";
 const NOT_KNOWN: &str = "its last downloads are not known at the moment";
+
+/// A prune can read all packages of a format, so pages must not wait for it.
+static PRUNES: Semaphore = Semaphore::const_new(2);
 
 pub struct PruneRequest {
     /// They have one format, and the caller can see them.
@@ -60,7 +64,7 @@ pub fn prune_plan(
         let basis = Basis::new(&app, uses, Some(Arc::new(rules)));
         Pruning { app: &app, basis, request }.plan().await
     };
-    plan_in_turn(planning.boxed()).boxed()
+    plan_with_permit(&PRUNES, planning.boxed()).boxed()
 }
 
 impl Pruning<'_> {
