@@ -48,6 +48,8 @@ pub const READMES: CacheLimit = Pooled(32 * MIB);
 pub const FEEDS: CacheLimit = Pooled(8 * MIB);
 /// The start pages of 1,000 visitors.
 pub const START_PAGES: CacheLimit = Pooled(16 * MIB);
+/// Checksums and sizes of 10,000 private crates.
+pub const TARBALL_ENTRIES: CacheLimit = Pooled(8 * MIB);
 /// Small tarballs that clients download again and again. Enough for the dependencies of several large projects.
 pub const POPULAR_FILES: CacheLimit = Pooled(64 * MIB);
 

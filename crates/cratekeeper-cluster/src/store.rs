@@ -58,6 +58,7 @@ mod search_texts;
 mod staged;
 mod state;
 mod tag_order;
+mod tarball_entries;
 #[cfg(test)]
 pub(crate) mod test_events;
 mod upstream_files;

@@ -240,6 +240,10 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "Read permissions do not apply to tarballs in memory.",
     },
     FaultDescription {
+        name: "memory-skips-removals",
+        sentence: "The cached tarball of a version outlives its removal.",
+    },
+    FaultDescription {
         name: "memory-skips-denials",
         sentence: "The rules do not apply to mirrored tarballs in memory.",
     },

@@ -11,6 +11,7 @@ pub(super) const DETECTORS: &[Detector] = &[Detector {
     scenario: |stage| changes(stage).boxed_local(),
     mutations: &[
         ("memory-skips-read-permissions", "a hidden crate comes from memory"),
+        ("memory-skips-removals", "a removed crate comes from memory"),
         ("memory-skips-denials", "a denied crate comes from memory"),
     ],
 }];

@@ -115,7 +115,14 @@ impl Cluster {
         name: &CanonicalName,
         version: &Version,
     ) -> Result<Option<TarballEntry>, ReadError> {
-        self.found(queries::tarball(&self.node.state().live(), name, version)?)
+        let state = self.node.state();
+        let read = || queries::tarball(&state.live(), name, version);
+        self.found(state.tarball_entries.get(name, version, read)?)
+    }
+
+    /// Like [`Cluster::tarball`], but never reads the database. `None` only means that there is no immediate answer.
+    pub fn tarball_at_once(&self, name: &CanonicalName, version: &Version) -> Option<TarballEntry> {
+        self.node.state().tarball_entries.cached(name, version)
     }
 
     /// Returns the documentation of a version. `None` if there is none, or no such version.

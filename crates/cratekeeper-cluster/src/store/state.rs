@@ -26,6 +26,7 @@ use super::presented_cache::PresentedCache;
 use super::public_queries;
 use super::search;
 use super::search_texts::SearchTexts;
+use super::tarball_entries::TarballEntries;
 use super::upstream_files::UpstreamFiles;
 use super::version_log::VersionLog;
 
@@ -44,6 +45,7 @@ pub(crate) struct Progress {
 pub(crate) struct State {
     pub(crate) generations: Generations,
     pub(crate) index_files: IndexFiles,
+    pub(crate) tarball_entries: TarballEntries,
     pub(crate) upstream_files: UpstreamFiles,
     /// The time for verdicts.
     pub(crate) clock: QuorumClock,
@@ -88,6 +90,7 @@ impl State {
             audit: CurrentStream::load(&live, StreamId::Audit)?,
             generations,
             index_files: IndexFiles::new(index_cache_bytes),
+            tarball_entries: TarballEntries::default(),
             upstream_files: UpstreamFiles::default(),
             clock: QuorumClock::default(),
             search_texts: SearchTexts::default(),
@@ -360,6 +363,7 @@ impl State {
 
         self.search_texts.forget(streams);
         self.index_files.forget(&crates);
+        self.tarball_entries.forget(&crates);
         // The feature level decides about a part of the policy.
         if streams.contains(&StreamId::Policy) || streams.contains(&StreamId::Installation) {
             self.policy.wrote([&StreamId::Policy]);
@@ -421,6 +425,7 @@ impl State {
         // After these two, because it reads the feature level and the policy from them.
         self.complete_policy.wrote_all();
         self.index_files.forget_all();
+        self.tarball_entries.forget_all();
         self.upstream_files.forget_all();
         self.package_writes.fetch_add(1, Ordering::Release);
         self.advance(progress_of(&self.live())?);

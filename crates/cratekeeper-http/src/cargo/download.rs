@@ -90,7 +90,7 @@ pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option
     let (name, version) =
         fast_path::tarball_at(request.uri().path().strip_prefix("/api/v1/crates/")?)?;
     let KnownReader(caller) = fast_path::downloader(app, request)?;
-    let entry = crates::tarball(app, &visibility_for(app, caller.as_ref()), name, version).ok()?;
+    let entry = crates::tarball_at_once(app, &visibility_for(app, caller.as_ref()), name, version)?;
     let bytes = app.store.get_popular(&entry.checksum)?;
 
     STREAMS.increment(1);

@@ -76,6 +76,17 @@ pub fn tarball(
     app.cluster.tarball(&krate, &parsed)?.ok_or_else(|| no_version(name, version))
 }
 
+/// Like [`tarball`], but only if this node has read it before.
+pub(crate) fn tarball_at_once(
+    app: &App,
+    visibility: &Visibility,
+    name: &str,
+    version: &str,
+) -> Option<TarballEntry> {
+    let (krate, parsed) = parse_visible(app, visibility, name, version).ok()?;
+    app.cluster.tarball_at_once(&krate, &parsed)
+}
+
 /// Returns the documentation of a version.
 pub fn docs(
     app: &App,
