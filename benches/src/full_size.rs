@@ -10,7 +10,7 @@ use fastrand::Rng;
 use http::Method;
 
 use super::Effort;
-use super::load::{LOAD, RepeatedRequest, SERVER, wrk};
+use super::load::{CONNECTIONS, LOAD, RepeatedRequest, SERVER, wrk};
 use super::node::{Nodes, Setup};
 use super::process::{disk_usage, output, pinned};
 use super::report::{Demand, Row};
@@ -19,7 +19,6 @@ use cratekeeper_bench::synthetic::Synthetic;
 const SMALL: usize = 100;
 /// Number of requests to the full-size registry. They are drawn once.
 const REQUESTS: usize = 20_000;
-const CONNECTIONS: usize = 32;
 const MIB: f64 = 1024.0 * 1024.0;
 
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {

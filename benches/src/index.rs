@@ -9,7 +9,7 @@ use http::Method;
 
 use super::Effort;
 use super::issuer::Issuer;
-use super::load::{LOAD, RepeatedRequest, SERVER, h2load, read_rate, wrk};
+use super::load::{CONNECTIONS, LOAD, RepeatedRequest, SERVER, h2load, read_rate, wrk};
 use super::nginx::{Certificate, Nginx};
 use super::node::{Nodes, Setup};
 use super::report::{Demand, Row};
@@ -17,7 +17,6 @@ use cratekeeper_bench::synthetic::{Synthetic, token};
 
 pub(crate) const UNCHANGED: &str = "index GET, 304, HTTP/1.1";
 const CRATES: usize = 100;
-const CONNECTIONS: usize = 32;
 
 /// One node of a release without TLS, and one with it.
 struct Release {

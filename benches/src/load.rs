@@ -19,7 +19,7 @@ const CIPHER: &str = "TLS_AES_128_GCM_SHA256";
 /// The cores of a server that is measured alone, and of its load.
 pub(crate) const SERVER: Option<&str> = Some("0");
 pub(crate) const LOAD: Option<&str> = Some("1");
-const CONNECTIONS: usize = 32;
+pub(crate) const CONNECTIONS: usize = 32;
 
 /// A request that a reader repeats.
 #[derive(Debug, Clone)]

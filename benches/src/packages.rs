@@ -3,19 +3,18 @@
 use http::Method;
 
 use super::Effort;
-use super::load::{RepeatedRequest, wrk};
+use super::load::{CONNECTIONS, LOAD, RepeatedRequest, SERVER, wrk};
 use super::node::{Nodes, Setup};
 use super::report::{Demand, Row};
 use cratekeeper_bench::package::{frame, npm_document};
 
 const VERSIONS: usize = 1_000;
-const CONNECTIONS: usize = 32;
 
 /// Both have 1,000 versions. The clients accept what npm and cargo accept.
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let scratch = tempfile::tempdir()?;
     let scratch = scratch.path();
-    let setup = Setup { nodes: 1, cpus: Some("0"), formats: &["npm"], ..Setup::default() };
+    let setup = Setup { nodes: 1, cpus: SERVER, formats: &["npm"], ..Setup::default() };
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;
     let mut client = nodes.client(0).await?;
     for number in 0..VERSIONS {
@@ -36,7 +35,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let index_file = asked("/index/me/as/measured", "*/*");
     let rate = |asked: &[RepeatedRequest], span| {
         let address = nodes.nodes[0].http;
-        wrk(address, asked, CONNECTIONS, span, Some("1"), scratch).map(|read| read.rate)
+        wrk(address, asked, CONNECTIONS, span, LOAD, scratch).map(|read| read.rate)
     };
     let rates =
         effort.compare_rates(|span| rate(&document, span), |span| rate(&index_file, span))?;

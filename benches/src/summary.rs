@@ -19,7 +19,7 @@ pub(crate) struct Summary<'a>(Vec<Headline<'a>>);
 #[derive(Clone, Copy, PartialEq)]
 struct Headline<'a> {
     what: &'a str,
-    ours: &'a str,
+    /// Only its name. The medians of the two rates can be from different rounds, so they would not add up to the ratio.
     baseline: &'a str,
     ratio: f64,
 }
@@ -27,9 +27,9 @@ struct Headline<'a> {
 impl<'a> Headline<'a> {
     fn parse(row: &'a str) -> Option<Headline<'a>> {
         let mut cells = row.split('|').skip(1).map(str::trim);
-        let (what, ours, baseline) = (cells.next()?, cells.next()?, cells.next()?);
+        let (what, baseline) = (cells.next()?, cells.nth(1)?.split(':').next()?);
         let ratio = cells.next()?.split("**").nth(1)?.replace(',', "").parse().ok()?;
-        Some(Headline { what, ours, baseline, ratio })
+        Some(Headline { what, baseline, ratio })
     }
 }
 
@@ -46,18 +46,15 @@ impl<'a> Summary<'a> {
     }
 
     pub(crate) fn table(&self) -> String {
-        let mut text = "| what | Cratekeeper | baseline | ratio |\n|---|---|---|---|\n".to_owned();
-        for Headline { what, ours, baseline, ratio } in &self.0 {
-            text += &format!("| {what} | {ours} | {baseline} | **{ratio:.2}** |\n");
+        let mut text = "| what | baseline | ratio |\n|---|---|---|\n".to_owned();
+        for Headline { what, baseline, ratio } in &self.0 {
+            text += &format!("| {what} | {baseline} | **{ratio:.2}** |\n");
         }
         text
     }
 
     pub(crate) fn chart(&self) -> String {
-        let bar = |it: &Headline| {
-            let other = it.baseline.split(':').next().unwrap_or_default();
-            (format!("{} ({other})", it.what), it.ratio)
-        };
+        let bar = |it: &Headline| (format!("{} ({})", it.what, it.baseline), it.ratio);
         chart::draw(&Vec::from_iter(self.0.iter().map(bar)))
     }
 }

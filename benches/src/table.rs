@@ -174,8 +174,8 @@ mod tests {
         assert!(read(PAGE).contains(&figures), "{}", read(PAGE));
 
         let summary = format!(
-            "|---|\n| {CHANGES} | 5.00 /s | other: 1.00 /s | **5.00** |\n\
-             | reads | 2.00 /s | other: 1.00 /s | **2.00** |\n<!-- end of summary -->"
+            "|---|\n| {CHANGES} | other | **5.00** |\n\
+             | reads | other | **2.00** |\n<!-- end of summary -->"
         );
         assert!(read("README.md").contains(&summary) && read(PAGE).contains(&summary));
         assert!(read(CHART).contains(">reads (other)<") && read(CHART).contains(">5.00 ×<"));

@@ -1,6 +1,7 @@
 //! Answers the busiest requests before the router, because its middleware costs more than they do: index files, and tarballs in memory.
 //!
-//! It never waits, and never refuses. If a function here returns `None`, the router gets the request. So before that, it may only record what can be repeated, like the use of a token.
+//! It waits for no other node and no store, and never refuses. If a function returns `None`, the router gets the request.
+//! So until then, it may only record what can be repeated, like the use of a token.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Keeps small tarballs in memory while clients download them often. It knows only bytes: callers decide who may have them.
 //!
 //! A file is admitted at its second download. If memory is full, it must have had both since the least recently used file had its last one.
-//! So a scan displaces no file in use, even if it repeats.
+//! So a scan displaces no file in use. Only if other caches fill the pool can one that repeats within minutes do that.
 
 use std::mem;
 use std::sync::{Arc, LazyLock};

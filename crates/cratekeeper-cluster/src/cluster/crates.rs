@@ -115,14 +115,12 @@ impl Cluster {
         name: &CanonicalName,
         version: &Version,
     ) -> Result<Option<TarballEntry>, ReadError> {
-        let state = self.node.state();
-        let read = || queries::tarball(&state.live(), name, version);
-        self.found(state.tarball_entries.get(name, version, read)?)
+        self.found(self.node.state().tarball(name, version)?)
     }
 
     /// Like [`Cluster::tarball`], but never reads the database. `None` only means that there is no immediate answer.
     pub fn tarball_at_once(&self, name: &CanonicalName, version: &Version) -> Option<TarballEntry> {
-        self.node.state().tarball_entries.cached(name, version)
+        self.node.state().cached_tarball(name, version)
     }
 
     /// Returns the documentation of a version. `None` if there is none, or no such version.

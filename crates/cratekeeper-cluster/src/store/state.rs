@@ -45,7 +45,7 @@ pub(crate) struct Progress {
 pub(crate) struct State {
     pub(crate) generations: Generations,
     pub(crate) index_files: IndexFiles,
-    pub(crate) tarball_entries: TarballEntries,
+    pub(super) tarball_entries: TarballEntries,
     pub(crate) upstream_files: UpstreamFiles,
     /// The time for verdicts.
     pub(crate) clock: QuorumClock,
@@ -363,7 +363,6 @@ impl State {
 
         self.search_texts.forget(streams);
         self.index_files.forget(&crates);
-        self.tarball_entries.forget(&crates);
         // The feature level decides about a part of the policy.
         if streams.contains(&StreamId::Policy) || streams.contains(&StreamId::Installation) {
             self.policy.wrote([&StreamId::Policy]);
@@ -425,7 +424,6 @@ impl State {
         // After these two, because it reads the feature level and the policy from them.
         self.complete_policy.wrote_all();
         self.index_files.forget_all();
-        self.tarball_entries.forget_all();
         self.upstream_files.forget_all();
         self.package_writes.fetch_add(1, Ordering::Release);
         self.advance(progress_of(&self.live())?);
