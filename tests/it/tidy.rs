@@ -248,7 +248,7 @@ const AUDIT_LAYERS: Layers = Layers {
         "report sboms",
         "problems unchecked",
         "verdict",
-        "dismissals expected refusals sentences",
+        "dismissals expected lists refusals sentences",
         "findings gaps own",
     ],
     upward: &[],

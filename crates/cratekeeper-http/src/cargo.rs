@@ -5,6 +5,7 @@ pub mod dependencies;
 pub mod documentation;
 pub mod download;
 pub(crate) mod downloads;
+pub(crate) mod fast_path;
 pub mod index;
 pub mod owners;
 pub(crate) mod past_index;

@@ -6,7 +6,6 @@
 pub mod api;
 pub mod cargo;
 pub mod error;
-pub mod fast_path;
 pub mod files;
 pub mod images;
 pub mod limits;

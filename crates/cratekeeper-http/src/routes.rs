@@ -1,8 +1,13 @@
 //! Maps the paths and methods of the API and of cargo to handlers. `files` and `images` have routers of their own.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Instant;
 
+use bytes::Bytes;
 use cratekeeper_services::app::App;
+use http::{Request, Response};
+use http_body_util::Full;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -18,6 +23,21 @@ use crate::cargo::{
     settings, trusted_publishing, yank,
 };
 use crate::mirror;
+use crate::response::envelope;
+
+/// Answers the busiest requests of cargo before the router, if nothing has to be waited for.
+pub fn fast_path<B>(
+    app: &Arc<App>,
+    peer: SocketAddr,
+    request: &Request<B>,
+) -> Option<Response<Full<Bytes>>> {
+    let started = Instant::now();
+    let ready = index::fast_path(app, request)
+        .or_else(|| download::fast_path(app, request))
+        .or_else(|| mirror::index::fast_path(app, request))
+        .or_else(|| mirror::download::fast_path(app, request))?;
+    Some(envelope::fast_path(app, peer, request, started, ready))
+}
 
 /// Routes that are answered from this node's own state, within the request timeout.
 pub fn quick_routes() -> OpenApiRouter<Arc<App>> {

@@ -31,8 +31,8 @@ use anyhow::{Context, bail};
 pub(crate) use assembly::{node_options, open_store};
 use cratekeeper_backup::BackupStatusCache;
 use cratekeeper_cluster::{Cluster, Failure};
-use cratekeeper_http::fast_path;
 use cratekeeper_http::limits::IMAGE_UPLOADS_MAX;
+use cratekeeper_http::routes::fast_path;
 use cratekeeper_services::addresses::IndexAliases;
 use cratekeeper_services::app::App;
 use cratekeeper_services::listen::{ListenSettings, Listener, OpenConnections};
@@ -187,9 +187,7 @@ impl Node {
             background,
             ops: Running::start(ops_listener, ops, CancellationToken::new()),
             public: Running::start(
-                listener.answering(Arc::new(move |peer, request| {
-                    fast_path::answer(&asked, peer, request)
-                })),
+                listener.answering(Arc::new(move |peer, request| fast_path(&asked, peer, request))),
                 router(pages, backup_status, stop.clone()),
                 stop,
             ),

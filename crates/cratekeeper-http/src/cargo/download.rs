@@ -13,14 +13,15 @@ use http::header::LOCATION;
 use http::{HeaderMap, Method};
 use metrics::{Counter, counter};
 
+use super::fast_path;
 use crate::error::{ApiError, found};
-use crate::fast_path::{self, ReadyAnswer};
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::downloader::{is_counted, may_record, note_download};
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::{crates, read_access};
 use crate::request::prefetch::memory_for;
 use crate::response::caching::revalidated;
+use crate::response::envelope::ReadyAnswer;
 use crate::response::file::{Content, FileResponse};
 use crate::response::tarball::{name_tarball, whole_tarball};
 use crate::schema::VersionPath;

@@ -25,14 +25,15 @@ pub use read_only::answer_read_only_api;
 use serde::Serialize;
 pub use wrong_url::without_index_path;
 
+use super::fast_path;
 use crate::error::{ApiError, ErrorKind};
-use crate::fast_path::{self, ReadyAnswer};
 use crate::request::caller::Caller;
 use crate::request::extractors::{KnownReader, Reader, UrlHere};
 use crate::request::lookup::crates;
 use crate::request::probe::end_probe;
 use crate::response::caching::{depends_on_host, freshness};
 use crate::response::compressed::{Encoding, Form, cached_form, compressed};
+use crate::response::envelope::ReadyAnswer;
 use crate::response::{HEADERS_CAPACITY, etag};
 
 /// Where Git looks for the branches of a repository at `/index/`.

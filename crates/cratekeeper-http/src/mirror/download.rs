@@ -17,8 +17,8 @@ use http::header::LOCATION;
 use http::{HeaderMap, Method};
 
 use super::lookup;
+use crate::cargo::fast_path;
 use crate::error::{ApiError, found};
-use crate::fast_path::{self, ReadyAnswer};
 use crate::request::caller::Caller;
 use crate::request::client_address::ClientAddress;
 use crate::request::downloader::{downloading_actor, note_download};
@@ -26,6 +26,7 @@ use crate::request::extractors::KnownReader;
 use crate::request::prefetch::memory_for;
 use crate::request::refusal::Requester;
 use crate::response::caching::freshness;
+use crate::response::envelope::ReadyAnswer;
 use crate::response::file::{Content, FileResponse};
 use crate::response::tarball::{name_tarball, whole_tarball};
 use crate::schema::MirroredVersionPath;

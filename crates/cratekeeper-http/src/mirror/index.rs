@@ -17,14 +17,15 @@ use http_body_util::Full;
 
 use super::lookup::{self, FoundFile, fresh_for};
 use super::offline_file::{offline_file, unpack};
+use crate::cargo::fast_path;
 use crate::cargo::index::index_response;
 use crate::cargo::index::read_only::read_only_config;
 use crate::cargo::index::wrong_url::refuse_git;
 use crate::error::ApiError;
-use crate::fast_path::{self, ReadyAnswer};
 use crate::request::extractors::{KnownReader, UrlHere};
 use crate::request::probe::end_probe;
 use crate::response::compressed::{Encoding, accepts_gzip};
+use crate::response::envelope::ReadyAnswer;
 use crate::response::etag;
 
 /// Get the configuration of a mirror.

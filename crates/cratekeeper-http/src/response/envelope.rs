@@ -24,9 +24,9 @@ use tracing::field::Empty;
 use tracing::{Instrument, Span};
 
 use crate::error;
-use crate::fast_path::ReadyAnswer;
 use crate::limits::CLIENT_REQUEST_ID_CHARS_MAX;
 use crate::request::browser::is_browser;
+use crate::request::caller::Caller;
 use crate::request::client_address::ClientAddress;
 use crate::request::credential::count_check;
 use crate::request::log_fields::LogFields;
@@ -118,6 +118,14 @@ pub async fn envelope(
     active.record_status(status);
     let sent = active.sent.clone();
     response.map(|body| CountingBody::body(body, sent, (active, rest)))
+}
+
+/// An answer that lacks only what [`fast_path`] adds.
+pub(crate) struct ReadyAnswer {
+    /// The router's name for the route, for logs and metrics.
+    pub(crate) route: &'static str,
+    pub(crate) caller: Option<Caller>,
+    pub(crate) response: Response<Full<Bytes>>,
 }
 
 /// Applies the same processing to an answer of the fast path, which skips the router.

@@ -1,48 +1,22 @@
-//! Answers the busiest requests before the router, because its middleware costs more than they do: index files, and tarballs in memory.
+//! Decides which requests may skip the router, whose middleware costs more than index files and tarballs from memory do.
 //!
-//! It waits for no other node and no store, and never refuses. If a function returns `None`, the router gets the request.
+//! This fast path waits for no other node and no store, and never refuses. If a function returns `None`, the router gets the request.
 //! So until then, it may only record what can be repeated, like the use of a token.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Instant;
 
-use bytes::Bytes;
 use cratekeeper_services::addresses::OldRequest;
 use cratekeeper_services::app::App;
 use cratekeeper_store::MemoryUse;
 use http::header::{AUTHORIZATION, IF_NONE_MATCH, RANGE};
-use http::{Method, Request, Response};
-use http_body_util::Full;
+use http::{Method, Request};
 
-use crate::cargo::documentation::is_for_docs_host;
+use super::documentation::is_for_docs_host;
 use crate::request::caller::Caller;
 use crate::request::extractors::KnownReader;
 use crate::request::prefetch::memory_for;
 use crate::request::probe::end_probe;
 use crate::response::envelope;
-use crate::{cargo, mirror};
-
-/// An answer that lacks only what [`envelope`] adds.
-pub(crate) struct ReadyAnswer {
-    /// The router's name for the route, for logs and metrics.
-    pub(crate) route: &'static str,
-    pub(crate) caller: Option<Caller>,
-    pub(crate) response: Response<Full<Bytes>>,
-}
-
-pub fn answer<B>(
-    app: &Arc<App>,
-    peer: SocketAddr,
-    request: &Request<B>,
-) -> Option<Response<Full<Bytes>>> {
-    let started = Instant::now();
-    let ready = cargo::index::fast_path(app, request)
-        .or_else(|| cargo::download::fast_path(app, request))
-        .or_else(|| mirror::index::fast_path(app, request))
-        .or_else(|| mirror::download::fast_path(app, request))?;
-    Some(envelope::fast_path(app, peer, request, started, ready))
-}
 
 /// Returns `None` unless the client may read, and no middleware would act on the request.
 pub(crate) fn reader<B>(app: &Arc<App>, request: &Request<B>) -> Option<KnownReader> {
