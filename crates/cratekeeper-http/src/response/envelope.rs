@@ -53,12 +53,12 @@ pub async fn envelope(
     let client = ClientAddress::of(&request, &app.settings.trusted_proxies);
     let route = request.extensions().get::<MatchedPath>().cloned();
     let mut active = ActiveRequest::new(
-        request.method(),
-        request.headers(),
+        &request,
         route.map_or(Route::None, Route::Matched),
         id,
         client,
         fields.clone(),
+        Instant::now(),
     );
     let old = request.extensions().get::<OldRequest>();
     active.old_address = old.map(|old| Arc::clone(&old.address));
@@ -142,17 +142,15 @@ pub(crate) fn fast_path<B>(
     }
 
     let fields = caller.and_then(|it| it.log).unwrap_or_default();
-    let headers = request.headers();
-    let client = ClientAddress::resolve(peer, headers, &app.settings.trusted_proxies);
+    let client = ClientAddress::resolve(peer, request.headers(), &app.settings.trusted_proxies);
     let mut active = ActiveRequest::new(
-        request.method(),
-        headers,
+        request,
         Route::Known(route),
         new_request_id(),
         Some(client),
         fields,
+        started,
     );
-    active.started = started;
     active.add_headers(response.headers_mut());
     forbid_transformation(&mut response);
     active.record_status(response.status().as_u16());
@@ -193,26 +191,26 @@ struct ActiveRequest {
 }
 
 impl ActiveRequest {
-    fn new(
-        method: &Method,
-        headers: &HeaderMap,
+    fn new<B>(
+        request: &Request<B>,
         route: Route,
         id: RequestId,
         client: Option<ClientAddress>,
         fields: LogFields,
+        started: Instant,
     ) -> ActiveRequest {
         in_flight().increment(1.0);
         let mut digits = [0; 32];
         let _fits = hex::encode_to_slice(id.0, &mut digits);
         ActiveRequest {
             id: digits,
-            client_id: client_request_id(headers),
+            client_id: client_request_id(request.headers()),
             trace_id: None,
             client,
-            method: method_label(method),
+            method: method_label(request.method()),
             route,
             old_address: None,
-            started: Instant::now(),
+            started,
             fields,
             received: Arc::default(),
             sent: Arc::default(),
