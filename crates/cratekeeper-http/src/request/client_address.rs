@@ -1,6 +1,5 @@
 //! Determines the address of a client: the peer of the connection, or the address that a trusted proxy reports.
 
-use std::fmt;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use axum::extract::{ConnectInfo, Request};
@@ -13,22 +12,6 @@ const X_FORWARDED_FOR: &str = "x-forwarded-for";
 /// Address of the client, as far as it can be trusted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ClientAddress(pub(crate) IpAddr);
-
-/// Each request logs its address, and the general formatter needs 2 % of a 304 for that.
-impl fmt::Display for ClientAddress {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let IpAddr::V4(address) = self.0 else { return self.0.fmt(f) };
-        let (mut text, mut end) = ([b'.'; 16], 0);
-        for octet in address.octets() {
-            for unit in [100, 10, 1].into_iter().filter(|unit| *unit <= octet.max(1)) {
-                text[end] = b'0' + octet / unit % 10;
-                end += 1;
-            }
-            end += 1;
-        }
-        f.write_str(str::from_utf8(&text[..end - 1]).unwrap_or_default())
-    }
-}
 
 impl ClientAddress {
     /// Returns `None` only without a connection, for example in a test of the router alone.
@@ -188,13 +171,5 @@ mod tests {
         assert_eq!(network("2001:db8:0:1::7"), network("2001:db8:0:1:ffff::8"));
         assert_ne!(network("2001:db8:0:1::7"), network("2001:db8:0:2::7"));
         assert_ne!(network("192.0.2.1"), network("192.0.2.2"));
-    }
-
-    #[test]
-    fn addresses_have_their_usual_text() {
-        let others = [IpAddr::from([255; 4]), IpAddr::from([1; 16])];
-        for address in (0..=255).map(|it| IpAddr::from([it, 0, 100, !it])).chain(others) {
-            assert_eq!(ClientAddress(address).to_string(), address.to_string());
-        }
     }
 }

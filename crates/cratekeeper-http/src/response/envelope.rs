@@ -285,7 +285,7 @@ impl Drop for ActiveRequest {
             request = self.id(),
             client_request = self.client_id,
             trace_id = self.trace_id,
-            client = self.client.map(tracing::field::display),
+            client = self.client.map(|client| tracing::field::display(client.0)),
             method = self.method,
             route = finished.route,
             old_address = self.old_address.as_ref().map(|it| it.url.as_str()),
