@@ -32,7 +32,9 @@ use hints::hint;
 pub(crate) use hints::{not_reached, proxies_for, status_hint};
 use reqwest::header::HeaderMap;
 use reqwest::{Body, Client, Method, Request, Response, StatusCode};
-pub(crate) use retry::{Retry, is_temporary};
+pub(crate) use retry::Retry;
+#[cfg(target_os = "linux")]
+pub(crate) use retry::is_temporary;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 pub(crate) use stored_login::StoredLogin;

@@ -21,21 +21,17 @@ use crate::global::Global;
 use crate::print::{line, note};
 use crate::user_settings::{self, Connection, Locations};
 
-/// All that a failed call prints. `eval` of nothing succeeds, and without `set -e`, a script also continues after `false`. So this ends the
-/// script, but not the shell of a person.
-const FAILING_COMMAND: &str = "case $- in *i*) false ;; *) exit 1 ;; esac";
-
 #[derive(Debug, Args)]
 pub(crate) struct EnvArguments {
     /// Choose who gets the variables.
-    #[arg(long, value_enum, default_value_t = Shell::Posix)]
+    #[arg(long, value_enum, ignore_case = true, default_value_t = Shell::usual())]
     shell: Shell,
 }
 
 /// Prints a command that fails, if this process was started as `env`.
 pub(crate) fn stop_job(program: &clap::Command) {
     if calls_env(program, env::args_os().skip(1)) {
-        line(FAILING_COMMAND);
+        line(Shell::chosen_in(env::args_os()).failing_command());
     }
 }
 
@@ -58,7 +54,7 @@ fn calls_env(program: &clap::Command, arguments: impl Iterator<Item = OsString>)
 pub(crate) async fn run(arguments: EnvArguments, global: &Global) -> anyhow::Result<()> {
     let report_panic = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        line(FAILING_COMMAND);
+        line(arguments.shell.failing_command());
         report_panic(panic);
     }));
 

@@ -1,5 +1,7 @@
 //! The life of the process: its runtime, its last words and its exit code.
 
+use std::convert::Infallible;
+use std::thread;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -37,6 +39,9 @@ const EXIT_MISCONFIGURED: i32 = 78;
 /// Exit code for all other errors.
 const EXIT_FAILED: i32 = 1;
 
+/// Size of the main thread's stack on Linux and macOS.
+const STACK_BYTES: usize = 8 << 20;
+
 /// First line of every error about the configuration of a node.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 #[error("invalid configuration")]
@@ -50,6 +55,19 @@ pub struct UnusableVolume(pub anyhow::Error);
 /// Runs the program and exits the process directly. Threads may still be inside RocksDB. An ordinary exit would run its destructors
 /// under them, and the process would abort instead of returning its exit code.
 pub fn main(node: Option<Node>) -> ! {
+    // On Windows, the main thread has only 1 MiB, and `cargo install` would ignore our options for the linker.
+    if cfg!(windows)
+        && let Ok(thread) = thread::Builder::new()
+            .stack_size(STACK_BYTES)
+            .spawn(move || -> Infallible { run_and_exit(node) })
+    {
+        let Err(panic) = thread.join();
+        std::panic::resume_unwind(panic);
+    }
+    run_and_exit(node)
+}
+
+fn run_and_exit(node: Option<Node>) -> ! {
     let outcome = run(node);
     let code = match outcome.and(terminal::finish()) {
         Ok(()) => 0,

@@ -147,7 +147,8 @@ fn explain_rustup(registry: &Registry) {
 
     line("\nTo get Rust toolchains from here, add these lines to the profile of your shell:");
     for (name, url) in variables {
-        line(format!("  export {name}='{url}'"));
+        let keyword = if cfg!(windows) { "$env:" } else { "export " };
+        line(format!("  {keyword}{name}='{url}'"));
     }
     if registry.needs_token() {
         line(

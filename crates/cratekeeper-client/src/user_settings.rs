@@ -14,7 +14,7 @@ use cratekeeper_domain::Rejection;
 use cratekeeper_formats::client_settings::{Client, Registry, Setting, SettingsFile, Token};
 use cratekeeper_formats::settings_editor::{Editor, Syntax};
 
-pub(crate) use self::bypasses::{CREDENTIALS, complete, is_url, outside_of_files};
+pub(crate) use self::bypasses::{CREDENTIALS, complete, is_url, outside_of_files, podman_machine};
 pub(crate) use self::disk::{Access, encode, git_repository, read, resolve, write_atomically};
 pub(crate) use self::locations::{CARGO_HOMES, Locations};
 pub(crate) use self::projects::Projects;

@@ -7,7 +7,7 @@ use anyhow::Context;
 use cratekeeper_api::SetupNames;
 use cratekeeper_domain::is_same_index;
 use cratekeeper_formats::client_settings::Registry;
-use tempfile::NamedTempFile;
+use tempfile::{NamedTempFile, TempPath};
 
 use super::{CA_VARIABLE, CargoConnection, NamedUrl, PLAIN_PROVIDER, PROVIDER, read_authorities};
 use crate::client::{Api, CargoFiles, REGISTRIES, Retry, is_same_url};
@@ -18,7 +18,7 @@ pub(crate) struct CargoAccess {
     settings: Vec<String>,
     /// The registry and its mirrors, each with its token.
     tokens: Vec<(NamedUrl, Option<String>)>,
-    authorities: Option<NamedTempFile>,
+    authorities: Option<TempPath>,
     registry_name: String,
     /// They include aliases, which get no token: during a migration, another product can still answer there.
     indexes: Vec<String>,
@@ -83,7 +83,7 @@ impl CargoAccess {
     /// Gives cargo the sources and the CA, but no token. cargo ignores `--config` before its subcommand if there is another after it.
     pub(crate) fn configure(&self, cargo: &mut Command) {
         cargo.args(self.settings.iter().flat_map(|setting| ["--config", setting]));
-        cargo.envs(self.authorities.iter().map(|file| (CA_VARIABLE, file.path())));
+        cargo.envs(self.authorities.iter().map(|file| (CA_VARIABLE, file)));
     }
 
     /// Also gives cargo the token. Build scripts and macros do not inherit it.
@@ -115,8 +115,9 @@ impl CargoConnection {
     }
 }
 
-fn write_temporary(text: String) -> std::io::Result<NamedTempFile> {
+/// Closes the file, because curl on Windows may not be able to open it otherwise.
+fn write_temporary(text: String) -> std::io::Result<TempPath> {
     let mut file = NamedTempFile::new()?;
     file.write_all(text.as_bytes())?;
-    Ok(file)
+    Ok(file.into_temp_path())
 }

@@ -34,7 +34,10 @@ impl StoredLogin {
         let settings = folder("XDG_CONFIG_HOME")
             .or_else(|| folder("APPDATA").filter(|_| cfg!(windows)))
             .or_else(|| Some(folder("HOME")?.join(".config")))
-            .context("cannot find your home folder: HOME is not an absolute path")?;
+            .with_context(|| {
+                let variable = if cfg!(windows) { "APPDATA" } else { "HOME" };
+                format!("cannot find your home folder: {variable} is not an absolute path")
+            })?;
         Ok(settings.join("cratekeeper").join("login.toml"))
     }
 

@@ -85,7 +85,7 @@ pub(super) struct Dependency {
 
 impl Package {
     pub(super) async fn read(manifest: &Path, cargo: &Cargo) -> anyhow::Result<Package> {
-        let manifest = &manifest.canonicalize()?;
+        let manifest = &dunce::canonicalize(manifest)?;
         let metadata = cargo.metadata(manifest, &["--no-deps".to_owned()]).await?;
         Package::find(&metadata, manifest)
     }

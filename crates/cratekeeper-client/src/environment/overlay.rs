@@ -45,10 +45,16 @@ pub(super) fn link(original: &Path, link: &Path) -> io::Result<()> {
 
 #[cfg(windows)]
 pub(super) fn link(original: &Path, link: &Path) -> io::Result<()> {
-    if original.is_dir() {
-        return std::os::windows::fs::symlink_dir(original, link);
-    }
-    std::os::windows::fs::symlink_file(original, link)
+    use std::os::windows::fs::{symlink_dir, symlink_file};
+    const PRIVILEGE_NOT_HELD: i32 = 1314;
+
+    let create = if original.is_dir() { symlink_dir } else { symlink_file };
+    create(original, link).map_err(|error| match error.raw_os_error() {
+        Some(PRIVILEGE_NOT_HELD) => io::Error::other(
+            "your account may not create links. Turn on Developer Mode in the settings of Windows, or use `cratekeeper setup`",
+        ),
+        _ => error,
+    })
 }
 
 #[cfg(test)]

@@ -21,7 +21,8 @@ use crate::client::Api;
 use crate::probes::is_installed;
 use crate::text_file::read_text;
 use crate::user_settings::{
-    Access, Connection, Locations, Projects, copy_with, encode, mirror_problems, write_atomically,
+    Access, Connection, Locations, Projects, copy_with, encode, mirror_problems, podman_machine,
+    write_atomically,
 };
 
 /// Gradle compiles its scripts into a cache that CI systems save, so they must not contain the token.
@@ -290,6 +291,7 @@ impl<'a> Variables<'a> {
         let copy = self.folder.join("registries.conf");
         let text = merged.context("cannot use Podman's registries.conf")?;
         fs::write(&copy, text).with_context(|| format!("cannot write {}", copy.display()))?;
+        self.notes.extend(podman_machine(self.locations, &copy));
         self.set_path(VARIABLE, &copy)
     }
 

@@ -175,6 +175,9 @@ fn overrides(client: Client) -> &'static str {
 /// Returns how a client learns to trust a private CA.
 fn trust(client: Client, address: &str) -> String {
     let variable = match client {
+        Client::Cargo if cfg!(windows) => {
+            return "run `certutil -user -addstore Root FILE`. If that CA has no revocation list, also set cargo's `http.check-revoke = false`".to_owned();
+        }
         Client::Cargo => "CARGO_HTTP_CAINFO",
         // They ignore Node's variable if any of their settings names a `cafile`.
         Client::Npm | Client::Pnpm | Client::Yarn1 => "npm_config_cafile",

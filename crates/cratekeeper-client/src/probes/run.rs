@@ -131,6 +131,16 @@ impl Drop for ProcessGroup {
     }
 }
 
+#[cfg(windows)]
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        if let Some(id) = self.0.id() {
+            let arguments = ["/T", "/F", "/PID", &id.to_string()];
+            let _ = std::process::Command::new("taskkill").args(arguments).output();
+        }
+    }
+}
+
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;

@@ -33,6 +33,9 @@ pub(super) fn differences(packed: &[u8], published: &[u8]) -> anyhow::Result<Vec
             (old, new) if old == new => continue,
             (None, _) => "new",
             (_, None) => "removed",
+            (Some(old), Some(new)) if old.without_returns == new.without_returns => {
+                "other line endings"
+            }
             _ => "changed",
         };
         // cargo packs the user's manifest under this name.
@@ -47,8 +50,15 @@ pub(super) fn differences(packed: &[u8], published: &[u8]) -> anyhow::Result<Vec
 
 struct Contents {
     /// By their paths in the package.
-    files: BTreeMap<Vec<u8>, Checksum>,
+    files: BTreeMap<Vec<u8>, Checksums>,
     manifest: Option<Table>,
+}
+
+#[derive(PartialEq)]
+struct Checksums {
+    exact: Checksum,
+    /// On Windows, Git adds a carriage return to each line.
+    without_returns: Checksum,
 }
 
 impl Contents {
@@ -67,7 +77,9 @@ impl Contents {
             if path == MANIFEST.as_bytes() {
                 manifest = Some(without_targets(&String::from_utf8(content)?)?);
             } else if !IGNORED.iter().any(|name| path == name.as_bytes()) {
-                files.insert(path, Checksum::of(&content));
+                let exact = Checksum::of(&content);
+                content.retain(|byte| *byte != b'\r');
+                files.insert(path, Checksums { exact, without_returns: Checksum::of(&content) });
             }
         }
         Ok(Contents { files, manifest })
@@ -105,6 +117,12 @@ mod tests {
         }
         let packed = archive.into_inner().and_then(GzEncoder::finish);
         packed.expect("a tarball")
+    }
+
+    #[test]
+    fn line_endings_are_named_as_the_difference() {
+        let [packed, published] = ["a\r\n", "a\n"].map(|text| tarball(&[("a.rs", text)]));
+        assert_eq!(differences(&packed, &published).unwrap(), ["a.rs (other line endings)"]);
     }
 
     #[test]

@@ -86,7 +86,7 @@ pub(super) fn ensure_writable(path: &Path) -> anyhow::Result<()> {
 
 /// Fails if a variable such as `CARGO_HOME` has moved a file into the current project.
 pub(super) fn ensure_outside_of_project(path: &Path, locations: &Locations) -> anyhow::Result<()> {
-    let (current, home) = (std::env::current_dir()?, resolve(locations.home()));
+    let (current, home) = (resolve(&std::env::current_dir()?), resolve(locations.home()));
     // A link to the file does not count: it usually leads to a repository of dotfiles, about which the plan warns.
     let folder = resolve(path.parent().unwrap_or(path));
     let is_of_user = |root: &Path| {

@@ -196,12 +196,22 @@ pub(crate) fn outside_of_files(locations: &Locations, setting: &Setting) -> Vec<
                 (".yarnrc", "registry"),
                 (".config/pnpm/rc", "registry"),
                 (".config/pnpm/auth.ini", "registry"),
+                ("Library/Preferences/pnpm/rc", "registry"),
+                ("Library/Preferences/pnpm/auth.ini", "registry"),
+                ("AppData/Local/pnpm/config/rc", "registry"),
+                ("AppData/Local/pnpm/config/auth.ini", "registry"),
             ],
         ),
         (SettingsFile::YarnrcYml, "npmRegistryServer") => (&["YARN_NPM_REGISTRY_SERVER"], &[]),
         (SettingsFile::PipConf, "index-url") => (
             &["PIP_INDEX_URL", "PIP_EXTRA_INDEX_URL"],
-            &[(".pip/pip.conf", "extra-index-url"), ("/etc/pip.conf", "extra-index-url")],
+            &[
+                (".pip/pip.conf", "extra-index-url"),
+                ("/etc/pip.conf", "extra-index-url"),
+                ("/Library/Application Support/pip/pip.conf", "extra-index-url"),
+                ("pip/pip.ini", "extra-index-url"),
+                ("C:/ProgramData/pip/pip.ini", "extra-index-url"),
+            ],
         ),
         (SettingsFile::UvToml, "index-url") => {
             (&["UV_DEFAULT_INDEX", "UV_INDEX", "UV_INDEX_URL", "UV_EXTRA_INDEX_URL"], &[])
@@ -211,11 +221,16 @@ pub(crate) fn outside_of_files(locations: &Locations, setting: &Setting) -> Vec<
         (SettingsFile::MavenSettings | SettingsFile::GradleInit, _) => {
             return Vec::from_iter(other_home_of_java(locations, setting.file));
         }
+        (SettingsFile::PodmanRegistries, _) => {
+            return Vec::from_iter(podman_machine(locations, &locations.path(setting.file)));
+        }
         _ => (&[], &[]),
     };
 
-    let set = variables.iter().filter(|it| locations.variable(it).is_some());
+    let mut set = Vec::from_iter(variables.iter().filter(|it| locations.variable(it).is_some()));
+    set.dedup_by(|one, other| cfg!(windows) && one.eq_ignore_ascii_case(other));
     let mut notes: Vec<String> = set
+        .iter()
         .map(|it| {
             format!(
                 "The variable `{it}` wins over these settings. Remove it from your shell's profile."
@@ -231,6 +246,16 @@ pub(crate) fn outside_of_files(locations: &Locations, setting: &Setting) -> Vec<
         }
     }
     notes
+}
+
+/// Outside of Linux, Podman pulls in a virtual machine, which has its own `registries.conf`.
+pub(crate) fn podman_machine(locations: &Locations, file: &Path) -> Option<String> {
+    (!locations.is_linux()).then(|| {
+        format!(
+            "Podman bypasses the registry until its machine has a copy of {} in /etc/containers/registries.conf.d. Use `podman machine ssh`.",
+            locations.shown(file)
+        )
+    })
 }
 
 /// Whoever sets HOME expects no change outside of it, so the file is written there, although Java will not find it.
@@ -289,6 +314,14 @@ mod tests {
         let key = ["npmScopes", "acme", "npmRegistryServer"];
         let (yaml, _) = apply(SettingsFile::YarnrcYml, scoped, &key, ours());
         assert!(yaml.contains("setup:     npmAuthToken: a\n"), "{yaml}");
+    }
+
+    #[test]
+    fn the_machine_of_podman_is_named_outside_of_linux() {
+        let (file, value) = (SettingsFile::PodmanRegistries, Value::Text(String::new()));
+        let setting = Setting { file, key: Vec::new(), value, has_token: false };
+        let notes = |system| outside_of_files(&Locations::with(system, &[]), &setting).len();
+        assert_eq!(["linux", "macos", "windows"].map(notes), [0, 1, 1]);
     }
 
     #[test]

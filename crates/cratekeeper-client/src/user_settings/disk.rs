@@ -70,7 +70,7 @@ pub(crate) fn git_repository(path: &Path) -> Option<&Path> {
     path.ancestors().find(|folder| folder.join(".git").exists())
 }
 
-/// Follows all links in a path, also those whose target does not exist yet.
+/// Follows all links in a path, also those whose target does not exist yet. On Windows, the result keeps its usual form, without `\\?\`.
 pub(crate) fn resolve(path: &Path) -> PathBuf {
     let mut target = path.to_owned();
     for _ in 0..LINKS_MAX {
@@ -82,7 +82,7 @@ pub(crate) fn resolve(path: &Path) -> PathBuf {
     }
     let real = |existing: &Path| {
         let rest = target.strip_prefix(existing).ok()?;
-        let mut real = existing.canonicalize().ok()?;
+        let mut real = dunce::canonicalize(existing).ok()?;
         real.extend(rest);
         Some(real)
     };

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use cratekeeper_formats::client_settings::SettingsFile;
 
+use super::disk::resolve;
 use crate::client::file_in;
 
 /// The variables that pass options to Java, for each client. A later option wins.
@@ -31,10 +32,13 @@ impl Locations {
         let home = env::home_dir().filter(|home| home.is_absolute());
         let variables = env::vars_os().filter(|(_, value)| !value.is_empty());
         let texts = variables.filter_map(|(name, value)| {
-            Some((name.into_string().ok()?, value.into_string().ok()?))
+            Some((key(env::consts::OS, name.to_str()?), value.into_string().ok()?))
         });
+        let variable = if cfg!(windows) { "USERPROFILE" } else { "HOME" };
         Ok(Locations {
-            home: home.context("cannot find your home folder: HOME is not an absolute path")?,
+            home: home.with_context(|| {
+                format!("cannot find your home folder: {variable} is not an absolute path")
+            })?,
             variables: texts.collect(),
             system: env::consts::OS,
         })
@@ -45,20 +49,26 @@ impl Locations {
     }
 
     pub(crate) fn variable(&self, name: &str) -> Option<&str> {
-        self.variables.get(name).map(String::as_str)
+        self.variables.get(&key(self.system, name)).map(String::as_str)
+    }
+
+    pub(super) fn is_linux(&self) -> bool {
+        self.system == "linux"
     }
 
     /// Returns the user's file, which may not exist. The path is relative if a variable is.
     pub(crate) fn path(&self, file: SettingsFile) -> PathBuf {
         let named = |name| self.variable(name).map(PathBuf::from);
         let below = |name, rest| Some(named(name)?.join(rest));
+        // On Windows, only some clients prefer this to the home folder.
+        let in_home = || below("HOME", file.usual_path()).filter(|it| it.is_absolute());
         let chosen = match file {
             SettingsFile::CargoConfig => Some(file_in(&self.cargo_home(), "config")),
             SettingsFile::CargoCredentials => Some(file_in(&self.cargo_home(), "credentials")),
             SettingsFile::CargoAuthorities => Some(self.cargo_home().join("cratekeeper-ca.pem")),
-            SettingsFile::Npmrc => {
-                named("npm_config_userconfig").or_else(|| named("NPM_CONFIG_USERCONFIG"))
-            }
+            SettingsFile::Npmrc => named("npm_config_userconfig")
+                .or_else(|| named("NPM_CONFIG_USERCONFIG"))
+                .or_else(in_home),
             SettingsFile::Bunfig => below("XDG_CONFIG_HOME", ".bunfig.toml"),
             SettingsFile::PipConf => named("PIP_CONFIG_FILE").or_else(|| Some(self.of_pip())),
             SettingsFile::UvToml => {
@@ -69,7 +79,8 @@ impl Locations {
             SettingsFile::GoEnv => named("GOENV").or_else(|| Some(self.native().join("go/env"))),
             SettingsFile::BundleConfig => named("BUNDLE_CONFIG")
                 .or_else(|| named("BUNDLE_USER_CONFIG"))
-                .or_else(|| below("BUNDLE_USER_HOME", "config")),
+                .or_else(|| below("BUNDLE_USER_HOME", "config"))
+                .or_else(in_home),
             SettingsFile::DockerConfig => below("DOCKER_CONFIG", "config.json"),
             SettingsFile::PodmanAuth => named("REGISTRY_AUTH_FILE")
                 .or_else(|| below("XDG_CONFIG_HOME", "containers/auth.json")),
@@ -86,7 +97,9 @@ impl Locations {
 
     /// Writes `~` for the home folder.
     pub(crate) fn shown(&self, path: &Path) -> String {
-        let short = path.strip_prefix(&self.home).map(|it| Path::new("~").join(it));
+        let below =
+            path.strip_prefix(&self.home).or_else(|_| path.strip_prefix(resolve(&self.home)));
+        let short = below.map(|it| Path::new("~").join(it));
         short.as_deref().unwrap_or(path).display().to_string()
     }
 
@@ -98,10 +111,8 @@ impl Locations {
             return Some(Path::new(folder).join(script));
         }
         let names: &[&str] = if is_gradle { &GRADLE_OPTIONS } else { &MAVEN_OPTIONS };
-        let values = names.iter().filter_map(|name| self.variable(name));
-        let mut options = values.flat_map(str::split_whitespace).rev();
-        let home = options.find_map(|option| option.strip_prefix("-Duser.home="))?;
-        Some(Path::new(home.trim_matches(['"', '\''])).join(file.usual_path()))
+        let mut values = names.iter().rev().filter_map(|name| self.variable(name));
+        Some(Path::new(values.find_map(home_in_options)?).join(file.usual_path()))
     }
 
     /// Returns the user's own folder, also if `env` has named one inside of it.
@@ -150,10 +161,31 @@ impl Locations {
     }
 }
 
+/// Windows ignores the case of a variable's name.
+fn key(system: &str, name: &str) -> String {
+    if system == "windows" { name.to_uppercase() } else { name.to_owned() }
+}
+
+/// Returns the value of the last `-Duser.home`. Quotes can surround the option, or its value.
+fn home_in_options(options: &str) -> Option<&str> {
+    const QUOTES: [char; 2] = ['"', '\''];
+    let (before, after) = options.rsplit_once("-Duser.home=")?;
+    match before
+        .chars()
+        .last()
+        .into_iter()
+        .chain(after.chars().next())
+        .find(|it| QUOTES.contains(it))
+    {
+        Some(quote) => after.trim_start_matches(quote).split(quote).next(),
+        None => after.split(char::is_whitespace).next(),
+    }
+}
+
 #[cfg(test)]
 impl Locations {
     pub(crate) fn with(system: &'static str, variables: &[(&str, &str)]) -> Locations {
-        let owned = variables.iter().map(|it| (it.0.into(), it.1.into()));
+        let owned = variables.iter().map(|it| (key(system, it.0), it.1.into()));
         Locations { home: PathBuf::from("/no/home"), variables: owned.collect(), system }
     }
 }
@@ -181,6 +213,22 @@ mod tests {
             ("macos", "A=a", UvToml, "~/.config/uv/uv.toml"),
             ("windows", "APPDATA=/a", PipConf, "/a/pip/pip.ini"),
             ("windows", "APPDATA=/a", GoEnv, "/a/go/env"),
+            ("windows", "Cargo_Home=/c", CargoConfig, "/c/config.toml"),
+            ("windows", "HOME=/h", Npmrc, "/h/.npmrc"),
+            ("windows", "HOME=/h", BundleConfig, "/h/.bundle/config"),
+            ("windows", "HOME=/h", CargoConfig, "~/.cargo/config.toml"),
+            (
+                "windows",
+                r#"MAVEN_OPTS="-Duser.home=/a b" -ea"#,
+                MavenSettings,
+                "/a b/.m2/settings.xml",
+            ),
+            (
+                "windows",
+                r#"MAVEN_OPTS=-Duser.home="/a b" -ea"#,
+                MavenSettings,
+                "/a b/.m2/settings.xml",
+            ),
             ("windows", "A=a", Netrc, "~/_netrc"),
         ] {
             let locations = Locations::with(system, &Vec::from_iter(variable.split_once('=')));

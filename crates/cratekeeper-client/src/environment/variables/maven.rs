@@ -7,6 +7,7 @@ use cratekeeper_formats::client_settings::Client;
 
 use super::{FileSettings, Variables, parent, text_of};
 use crate::environment::overlay::{link, link_missing};
+use crate::environment::shell::Shell;
 use crate::text_file::read_text;
 
 impl Variables<'_> {
@@ -20,10 +21,9 @@ impl Variables<'_> {
         }
         link_missing(parent(&real), parent(&copy))?;
 
-        let folder = without_spaces(parent(parent(&copy)))?;
-        let home = text_of(&folder)?;
+        let home = home_option(parent(parent(&copy)))?;
         let options = self.locations.variable("MAVEN_OPTS").unwrap_or_default();
-        self.set("MAVEN_OPTS", format!("{options} -Duser.home={home}").trim());
+        self.set("MAVEN_OPTS", format!("{options} {home}").trim());
         self.note_bypasses_of_maven();
         Ok(())
     }
@@ -55,19 +55,24 @@ impl Variables<'_> {
     }
 }
 
-/// Maven's script splits its options at spaces, so such a folder gets a link in another place.
-fn without_spaces(folder: &Path) -> anyhow::Result<PathBuf> {
-    if !text_of(folder)?.contains(char::is_whitespace) {
-        return Ok(folder.to_owned());
+/// Maven's shell script splits its options at spaces, so such a folder gets a link in another place. Its script for Windows accepts quotes.
+fn home_option(folder: &Path) -> anyhow::Result<String> {
+    let option = format!("-Duser.home={}", text_of(folder)?);
+    if !option.contains(char::is_whitespace) {
+        return Ok(option);
+    } else if Shell::usual() == Shell::Powershell {
+        return Ok(format!("\"{option}\""));
     }
+
     let linked = tempfile::Builder::new()
         .prefix("cratekeeper-maven-")
         .disable_cleanup(true)
         .make_in("/tmp", |path| link(folder, path));
-    linked.map(|it| it.path().to_owned()).with_context(|| {
+    linked.map(|it| format!("-Duser.home={}", it.path().display())).with_context(|| {
         format!(
-            "cannot pass {} to Maven, because it contains a space. Choose another folder in TMPDIR",
-            folder.display()
+            "cannot pass {} to Maven, because it contains a space. Choose another folder in {}",
+            folder.display(),
+            if cfg!(windows) { "TMP" } else { "TMPDIR" }
         )
     })
 }
