@@ -36,6 +36,11 @@ pub fn small_cratekeeper() -> PathBuf {
     build_with("scripts/build-small", &[])
 }
 
+/// The `cratekeeper` for `windows` or `arm`. Building it takes minutes.
+pub fn foreign_cratekeeper(system: &str) -> PathBuf {
+    build_with("scripts/build-foreign", &[system])
+}
+
 /// The simulated cluster: `CRATEKEEPER_SIMULATE`, if it is set. Otherwise, the first call builds it, so it is never stale.
 pub fn simulate() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
@@ -105,7 +110,7 @@ pub(crate) fn work_dir() -> PathBuf {
 }
 
 /// The directory in which `scripts/setup` puts the tools that tests need in addition to Debian's packages.
-pub(crate) fn tools() -> PathBuf {
+pub fn tools() -> PathBuf {
     let tools = std::env::var_os("CRATEKEEPER_TOOLS").map(PathBuf::from);
     let home = || std::env::var_os("HOME").map(PathBuf::from);
     tools

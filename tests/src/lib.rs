@@ -90,8 +90,8 @@ mod workload;
 
 pub use balancer::{Backend, Balance, Balancer, haproxy};
 pub use binary::{
-    cratekeeper, installed_tool, mutated_cratekeeper, mutated_simulate, simulate,
-    small_cratekeeper, workspace,
+    cratekeeper, foreign_cratekeeper, installed_tool, mutated_cratekeeper, mutated_simulate,
+    simulate, small_cratekeeper, tools, workspace,
 };
 pub use bridge::{Bridge, Namespace};
 pub use browser::{Browser, ENTER};

@@ -15,6 +15,8 @@ fn skip(missing: &str) {
     let advice = match missing {
         "root" | "loop-devices" => "Run it as root in a virtual machine",
         "git-history" => "Use a Git clone, and run `git fetch --unshallow`",
+        "windows" | "wine" => "Run scripts/setup --windows",
+        "qemu-aarch64" | "aarch64-linux-gnu-g++" => "Run scripts/setup --arm",
         "go" | "rustup" => "Install it",
         _ => "Run scripts/setup, which needs Go and micromamba",
     };
