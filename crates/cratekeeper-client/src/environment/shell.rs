@@ -53,6 +53,10 @@ impl Shell {
     /// Prints nothing unless all values are valid.
     pub(super) fn export(self, values: &Values, token: Option<&str>) -> anyhow::Result<()> {
         match self {
+            // PowerShell cannot parse the first line. So it runs nothing, and quotes no token in an error.
+            Shell::Posix if cfg!(windows) => {
+                line(format!("case x in *) ;; esac;\n{}", commands(values)))
+            }
             Shell::Posix => line(commands(values)),
             Shell::Powershell => line(powershell_commands(values)),
             Shell::Github => {

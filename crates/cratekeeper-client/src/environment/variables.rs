@@ -291,7 +291,9 @@ impl<'a> Variables<'a> {
         let copy = self.folder.join("registries.conf");
         let text = merged.context("cannot use Podman's registries.conf")?;
         fs::write(&copy, text).with_context(|| format!("cannot write {}", copy.display()))?;
-        self.notes.extend(podman_machine(self.locations, &copy));
+        if is_installed(Client::Podman) {
+            self.notes.extend(podman_machine(self.locations, &copy));
+        }
         self.set_path(VARIABLE, &copy)
     }
 

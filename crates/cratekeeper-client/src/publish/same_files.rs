@@ -34,7 +34,11 @@ pub(super) fn differences(packed: &[u8], published: &[u8]) -> anyhow::Result<Vec
             (None, _) => "new",
             (_, None) => "removed",
             (Some(old), Some(new)) if old.without_returns == new.without_returns => {
-                "other line endings"
+                if new.exact == new.without_returns {
+                    "CRLF only in the registry"
+                } else {
+                    "CRLF only here"
+                }
             }
             _ => "changed",
         };
@@ -122,7 +126,8 @@ mod tests {
     #[test]
     fn line_endings_are_named_as_the_difference() {
         let [packed, published] = ["a\r\n", "a\n"].map(|text| tarball(&[("a.rs", text)]));
-        assert_eq!(differences(&packed, &published).unwrap(), ["a.rs (other line endings)"]);
+        assert_eq!(differences(&packed, &published).unwrap(), ["a.rs (CRLF only here)"]);
+        assert_eq!(differences(&published, &packed).unwrap(), ["a.rs (CRLF only in the registry)"]);
     }
 
     #[test]
