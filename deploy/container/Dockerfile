@@ -4,7 +4,7 @@
 #   docker build --file deploy/container/Dockerfile --tag cratekeeper .
 #
 # BINARY=compiled (the default) compiles the source tree in the build context. BINARY=prebuilt uses an existing program: the build context
-# is then a directory with `cratekeeper`, `LICENSE-APACHE` and `LICENSE-MIT`.
+# is then a directory with `cratekeeper`, and the files of `scripts/write-licenses`.
 
 ARG RUST_IMAGE=rust:1.95-bookworm
 # The image contains libraries from here, so use the release of Debian on which the program was linked, such as that of RUST_IMAGE.
@@ -24,11 +24,12 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/target \
     CRATEKEEPER_COMMIT="$REVISION" \
     cargo build --profile dist --locked --package cratekeeper-server --bin cratekeeper --target-dir /target \
-    && mkdir /out \
-    && cp /target/dist/cratekeeper LICENSE-APACHE LICENSE-MIT /out/
+    && scripts/write-licenses /out \
+    && cp /target/dist/cratekeeper /out/
 
 FROM scratch AS prebuilt
-COPY cratekeeper LICENSE-APACHE LICENSE-MIT /out/
+# Older build contexts lack the SBOM and the notices of the dependencies.
+COPY cratekeeper* LICENSE-* /out/
 
 FROM ${BINARY} AS binary
 
@@ -42,7 +43,7 @@ COPY --from=binary /out/ /out/
 RUN set -eu; \
     mkdir -p /image/etc/ssl/certs /image/etc/cratekeeper /image/usr/bin /image/usr/share/doc/cratekeeper; \
     install -m 0755 /out/cratekeeper /image/usr/bin/cratekeeper; \
-    install -m 0644 /out/LICENSE-APACHE /out/LICENSE-MIT /image/usr/share/doc/cratekeeper/; \
+    find /out \( -name 'LICENSE-*' -o -name '*.cdx.json' \) -exec install -m 0644 -t /image/usr/share/doc/cratekeeper {} +; \
     libraries="$(ldd /out/cratekeeper | grep -o '/[^ ]*')"; \
     for library in $libraries; do \
         cp --dereference --parents "$library" /image/; \

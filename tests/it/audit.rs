@@ -11,6 +11,7 @@ mod list_objects;
 mod older_node;
 mod osv_scanner;
 mod overview;
+mod own_sbom;
 mod programs;
 mod real_tools;
 mod recalls;

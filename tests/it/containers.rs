@@ -243,6 +243,9 @@ async fn assert_restricted(installation: &Installation<'_>) {
     let shell = installation.pods.container(0).execute(&["/bin/sh", "-c", "true"]).await;
     assert!(!shell.status.success(), "the image has no shell");
     assert!(installation.pods.live(0).await);
+    for file in ["LICENSE-THIRD-PARTY", "cratekeeper.cdx.json"] {
+        fs::metadata(format!("/proc/{pid}/root/usr/share/doc/cratekeeper/{file}")).expect(file);
+    }
 }
 
 fn member<'a>(members: &'a [Value], name: &str) -> &'a Value {

@@ -126,7 +126,13 @@ fn upgrade(debian: &Debian) {
 
 fn assert_has_manual(debian: &Debian, list_files: &str) {
     let files = debian.ok(list_files);
-    for page in ["docs/README.md", "docs/operate/nodes.md", "deploy/runbooks/cratekeeper-down.md"] {
+    for page in [
+        "docs/README.md",
+        "docs/operate/nodes.md",
+        "deploy/runbooks/cratekeeper-down.md",
+        "LICENSE-THIRD-PARTY",
+        "cratekeeper.cdx.json",
+    ] {
         assert!(files.contains(&format!("usr/share/doc/cratekeeper/{page}")), "{page}: {files}");
     }
 }

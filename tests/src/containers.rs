@@ -53,11 +53,8 @@ impl Containers {
 
     async fn build(&self) {
         let context = self.directory.join("context");
-        fs::create_dir_all(&context).expect("the build directory is writable");
-        for license in ["LICENSE-APACHE", "LICENSE-MIT"] {
-            fs::copy(workspace().join(license), context.join(license))
-                .expect("the workspace has licenses");
-        }
+        let mut licenses = tokio::process::Command::new(workspace().join("scripts/write-licenses"));
+        ok(licenses.arg(&context)).await;
         let program = context.join("cratekeeper");
         let strip: [&OsStr; 3] =
             ["-o".as_ref(), program.as_os_str(), &cratekeeper().into_os_string()];
