@@ -69,7 +69,7 @@ async fn connect(shell: Shell, global: &Global) -> anyhow::Result<()> {
     must_have_token(&api, &connection)?;
 
     let (locations, folder) = (Locations::here()?, private_folder()?);
-    let mut variables = Variables::new(&locations, folder.path(), &connection, &api);
+    let mut variables = Variables::new(&locations, folder.path(), &connection, &api, shell);
     variables.connect_clients()?;
     variables.connect_this_program()?;
     let secret = api.token().filter(|_| connection.token.is_some());

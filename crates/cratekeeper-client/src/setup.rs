@@ -18,6 +18,7 @@ pub(crate) use self::record::Record;
 use crate::global::{Global, Output};
 use crate::print::{line, note};
 use crate::probes;
+use crate::terminal::is_powershell;
 use crate::user_settings::{Connection, Locations, fetch};
 
 #[derive(Debug, Args)]
@@ -147,7 +148,7 @@ fn explain_rustup(registry: &Registry) {
 
     line("\nTo get Rust toolchains from here, add these lines to the profile of your shell:");
     for (name, url) in variables {
-        let keyword = if cfg!(windows) { "$env:" } else { "export " };
+        let keyword = if is_powershell() { "$env:" } else { "export " };
         line(format!("  {keyword}{name}='{url}'"));
     }
     if registry.needs_token() {

@@ -20,6 +20,11 @@ pub fn note(text: impl AsRef<str>) {
     let _ = writeln!(io::stderr().lock(), "{}", text.as_ref());
 }
 
+/// Returns whether the user's shell is probably PowerShell: on Windows, except in Git Bash.
+pub(crate) fn is_powershell() -> bool {
+    cfg!(windows) && std::env::var_os("MSYSTEM").is_none()
+}
+
 /// In a node, the error follows the queued log lines, and cannot block the exit.
 pub(crate) fn error(text: &str) {
     let _ = LogWriter.write_all(format!("error: {text}\n").as_bytes());

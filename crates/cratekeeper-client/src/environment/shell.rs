@@ -10,6 +10,7 @@ use clap::ValueEnum;
 
 use crate::client::Unreachable;
 use crate::print::line;
+use crate::terminal::is_powershell;
 
 /// Values by name. An answer of a registry can only choose a word within the names of cargo's variables.
 pub(super) type Values = BTreeMap<String, String>;
@@ -28,8 +29,7 @@ pub(super) enum Shell {
 impl Shell {
     /// PowerShell would print a command for another shell in its error, and with it the token.
     pub(super) fn usual() -> Shell {
-        let is_git_bash = std::env::var_os("MSYSTEM").is_some();
-        if cfg!(windows) && !is_git_bash { Shell::Powershell } else { Shell::Posix }
+        if is_powershell() { Shell::Powershell } else { Shell::Posix }
     }
 
     /// Works for invalid arguments, too.

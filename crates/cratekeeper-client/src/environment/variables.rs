@@ -16,7 +16,7 @@ use toml::Table;
 
 use super::identity::{is_exchanged, is_of_job};
 use super::overlay::link_missing;
-use super::shell::Values;
+use super::shell::{Shell, Values};
 use crate::client::Api;
 use crate::probes::is_installed;
 use crate::text_file::read_text;
@@ -34,6 +34,7 @@ pub(super) struct Variables<'a> {
     folder: &'a Path,
     connection: &'a Connection,
     api: &'a Api,
+    shell: Shell,
     projects: Projects,
     /// Only these get notes. Runners have many clients that a job never starts.
     needed: Vec<Client>,
@@ -71,6 +72,7 @@ impl<'a> Variables<'a> {
         folder: &'a Path,
         connection: &'a Connection,
         api: &'a Api,
+        shell: Shell,
     ) -> Variables<'a> {
         let projects = Projects::around(&env::current_dir().unwrap_or_default());
         Variables {
@@ -78,6 +80,7 @@ impl<'a> Variables<'a> {
             folder,
             connection,
             api,
+            shell,
             needed: projects.clients(),
             projects,
             values: Values::new(),

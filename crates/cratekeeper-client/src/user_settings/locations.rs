@@ -170,13 +170,8 @@ fn key(system: &str, name: &str) -> String {
 fn home_in_options(options: &str) -> Option<&str> {
     const QUOTES: [char; 2] = ['"', '\''];
     let (before, after) = options.rsplit_once("-Duser.home=")?;
-    match before
-        .chars()
-        .last()
-        .into_iter()
-        .chain(after.chars().next())
-        .find(|it| QUOTES.contains(it))
-    {
+    let neighbors = [before.chars().last(), after.chars().next()];
+    match neighbors.into_iter().flatten().find(|it| QUOTES.contains(it)) {
         Some(quote) => after.trim_start_matches(quote).split(quote).next(),
         None => after.split(char::is_whitespace).next(),
     }

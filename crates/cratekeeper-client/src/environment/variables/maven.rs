@@ -21,7 +21,7 @@ impl Variables<'_> {
         }
         link_missing(parent(&real), parent(&copy))?;
 
-        let home = home_option(parent(parent(&copy)))?;
+        let home = home_option(parent(parent(&copy)), self.shell)?;
         let options = self.locations.variable("MAVEN_OPTS").unwrap_or_default();
         self.set("MAVEN_OPTS", format!("{options} {home}").trim());
         self.note_bypasses_of_maven();
@@ -56,11 +56,11 @@ impl Variables<'_> {
 }
 
 /// Maven's shell script splits its options at spaces, so such a folder gets a link in another place. Its script for Windows accepts quotes.
-fn home_option(folder: &Path) -> anyhow::Result<String> {
+fn home_option(folder: &Path, shell: Shell) -> anyhow::Result<String> {
     let option = format!("-Duser.home={}", text_of(folder)?);
     if !option.contains(char::is_whitespace) {
         return Ok(option);
-    } else if Shell::usual() == Shell::Powershell {
+    } else if cfg!(windows) && shell != Shell::Posix {
         return Ok(format!("\"{option}\""));
     }
 
