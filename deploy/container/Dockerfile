@@ -31,7 +31,8 @@ FROM scratch AS prebuilt
 # Older build contexts lack the SBOM and the notices of the dependencies.
 COPY cratekeeper* LICENSE-* /out/
 
-FROM ${BINARY} AS binary
+# Buildah 1.28 ignores the default of `ARG` when it chooses the stages to build.
+FROM ${BINARY:-compiled} AS binary
 
 FROM ${BASE_IMAGE} AS files
 RUN test -s /etc/ssl/certs/ca-certificates.crt || { \
