@@ -35,6 +35,8 @@ async fn wait_recorded(cluster: &Cluster) -> u64 {
     wait_for("the voter records its progress", async || {
         let newest = cluster.admin().sequence().await;
         let files = fs::read_dir(cluster.store().join("nodes")).ok()?.flatten();
+        // A record is written under a hidden name, and counts only after its renaming.
+        let files = files.filter(|file| !file.file_name().to_string_lossy().starts_with('.'));
         let mut records = files.filter_map(|file| fs::read_to_string(file.path()).ok());
         records.any(|record| record.contains(&format!("\"sequence\":{newest}}}"))).then_some(newest)
     })
