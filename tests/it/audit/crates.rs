@@ -5,7 +5,7 @@ use std::fs;
 use cratekeeper_tests::{
     Client, Cluster, Company, NpmUpstream, OsvDatabase, OsvReport, Package, Scratch, Setup,
     Upstream, Visitor, WebhookReceiver, cyclonedx, digest_of, mirrored_crate_path,
-    mirroring_crates, mirroring_npm, objects_in, wait_for,
+    mirroring_crates, mirroring_npm, objects_in, wait_for, wait_until,
 };
 use insta::assert_snapshot;
 use serde_json::{Value, json};
@@ -149,7 +149,7 @@ async fn only_a_crate_that_was_read_and_understood_is_clean() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn crates_from_before_the_watch_send_webhooks_only_for_malware() {
+async fn crates_from_before_the_upgrade_send_webhooks_only_for_malware() {
     let (receiver, osv, npm) =
         tokio::join!(WebhookReceiver::start(), OsvDatabase::start(), NpmUpstream::start());
     let report = |id, name| {
@@ -158,22 +158,27 @@ async fn crates_from_before_the_watch_send_webhooks_only_for_malware() {
     report("GHSA-1", "flawed");
     osv.add(OsvReport::malware("MAL-1", "worm", &[]).in_ecosystem("crates.io"));
     // Neither a mirror of crates nor an upload asks for their advisories.
-    let mut cluster = mirroring_npm(1, &npm).set("webhook.ci", receiver.settings()).start().await;
+    let setup = mirroring_npm(1, &npm).set("webhook.ci", receiver.settings());
+    let mut cluster = setup.set("cluster.feature_level_max", 23).start().await;
     let admin = cluster.admin();
     for package in [program("old", "flawed"), program("infected", "worm")] {
         admin.publish(&package).await.expect_ok(&package.name);
     }
 
     cluster.nodes[0].set("policy.osv", osv.url());
+    cluster.nodes[0].unset("cluster.feature_level_max");
     restart(&mut cluster).await;
     assert_eq!(messages(&receiver, 1).await, ["MAL-1: infected 1"]);
+    wait_until("the feature level rises", async || admin.cluster().await["feature_level"] != 23)
+        .await;
     for package in [program("early", "fine"), program("new", "flawed")] {
         admin.publish(&package).await.expect_ok(&package.name);
     }
     assert_eq!(messages(&receiver, 2).await[1], "GHSA-1: new 1");
 
-    // A restart makes no crate old. It can repeat the last message.
+    // Neither a restart nor lost records make a crate old. The restart can repeat the last message.
     report("GHSA-2", "fine");
+    let _may_be_absent = fs::remove_dir_all(cluster.store().join("sbom"));
     restart(&mut cluster).await;
     let is_last = |it: &String| it == "GHSA-2: early 1";
     wait_for("the new advisory", async || messages(&receiver, 3).await.pop().filter(is_last)).await;

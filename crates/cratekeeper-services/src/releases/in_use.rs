@@ -41,7 +41,6 @@ pub struct UsedRelease {
 #[derive(Clone, Copy)]
 pub struct Tarball {
     pub checksum: Checksum,
-    pub published_at_ms: u64,
     /// Sequence of the event that has published it.
     pub sequence: u64,
 }
@@ -101,13 +100,12 @@ fn versions(
         release: UsedRelease {
             name: name.clone(),
             is_default: default == Some(name),
-            tarball: version.files.values().next().filter(|_| id.format() == Format::Crate).map(
-                |it| Tarball {
-                    checksum: it.file.checksum,
-                    published_at_ms: it.published_at_ms,
-                    sequence: it.sequence,
-                },
-            ),
+            tarball: version
+                .files
+                .values()
+                .next()
+                .filter(|_| id.format() == Format::Crate)
+                .map(|it| Tarball { checksum: it.file.checksum, sequence: it.sequence }),
             ..UsedRelease::default()
         },
         order: version.order(),

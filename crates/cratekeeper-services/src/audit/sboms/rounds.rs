@@ -71,11 +71,10 @@ struct Pass {
 pub fn keep_current(app: Arc<App>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut requests = app.audit.sboms.requested.subscribe();
-        let watch = Watch::new(app.cluster.time_ms());
         while !has_work(&app) && timeout(TICK, requests.changed()).await.is_err() {}
 
         let working = async move {
-            let mut rounds = Rounds { watch, ..Rounds::default() };
+            let mut rounds = Rounds::default();
             let mut has_failed = false;
             loop {
                 let requested = *requests.borrow_and_update();

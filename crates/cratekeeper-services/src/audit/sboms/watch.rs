@@ -9,11 +9,12 @@ use std::time::Duration;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::{REPORTED_ADVISORIES_MAX, REPORTED_PACKAGES_MAX};
 use cratekeeper_domain::{
-    Actor, AdvisoryVersion, AffectedPackage, AuditCommand, Checksum, Ecosystem, Feature,
-    FindingsReport, PackageId, ReportSubject, ReportedFindings, Severity,
+    Actor, AdvisoryVersion, AffectedPackage, AuditCommand, Checksum, Ecosystem, Event, Feature,
+    FindingsReport, InstallationEvent, PackageId, ReportSubject, ReportedFindings, Severity,
+    StreamId,
 };
 use cratekeeper_formats::sbom::Component;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use super::survey::{Survey, SurveyedRelease};
 use crate::app::App;
@@ -24,9 +25,8 @@ use crate::audit::findings::Finding;
 const MESSAGES_MAX: usize = 20;
 const PERIOD: Duration = Duration::from_secs(60 * 60);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
-/// Record with the time since which this cluster watches the lock files in crates.
-const SINCE_RECORD: &str = "locks-watched-since";
-const RECORD_TIMEOUT: Duration = Duration::from_secs(1);
+/// The first feature level of the release that watches the lock files in crates.
+const LOCK_FILES_LEVEL: u32 = 24;
 
 /// Limits the messages while a worker lists many old images. A new leader reports immediately what the previous one has deferred.
 #[derive(Default)]
@@ -38,9 +38,6 @@ pub(super) struct Watch {
     deferred: HashSet<String>,
     /// Revisions of the advisories at the last report.
     revisions: BTreeMap<Ecosystem, u64>,
-    /// The start of this node, and the content of [`SINCE_RECORD`] once it is read.
-    started_at_ms: u64,
-    since_ms: Option<u64>,
 }
 
 /// A finding that is not reported yet. Lists of them are sorted by `position`.
@@ -60,16 +57,12 @@ struct Impact<'a> {
 }
 
 impl Watch {
-    pub(super) fn new(started_at_ms: u64) -> Watch {
-        Watch { started_at_ms, ..Watch::default() }
-    }
-
     pub(super) async fn report(&mut self, app: &App, survey: &Survey) -> anyhow::Result<()> {
         if Feature::SBOMS.check(app.cluster.feature_level()?).is_err() {
             return Ok(());
         }
 
-        let since_ms = self.locks_watched_since_ms(app, survey).await;
+        let watched_since = lock_files_watched_since(app)?;
         let known = app.cluster.reported_findings()?;
         let mut new = unreported(survey, &known);
         let sections = survey.sections.iter();
@@ -85,7 +78,7 @@ impl Watch {
             self.defer(&mut new, &revisions);
         }
 
-        for report in reports_about(app, survey, &new, &known, has_backlog, since_ms)? {
+        for report in reports_about(app, survey, &new, &known, has_backlog, watched_since)? {
             let is_message = !report.packages.is_empty();
             let command = AuditCommand::ReportFindings(Box::new(report));
             app.cluster.execute_within(Actor::default(), command.into(), COMMAND_TIMEOUT).await?;
@@ -97,16 +90,6 @@ impl Watch {
         }
         self.revisions = revisions;
         Ok(())
-    }
-
-    /// While the store fails, the start of this node counts, which only delays messages.
-    async fn locks_watched_since_ms(&mut self, app: &App, survey: &Survey) -> u64 {
-        let mut releases = survey.packages.iter().flat_map(|it| &it.releases);
-        if self.since_ms.is_none() && releases.any(|it| it.tarball.is_some()) {
-            let reading = timeout(RECORD_TIMEOUT, read_or_record_since(app, self.started_at_ms));
-            self.since_ms = reading.await.ok().flatten();
-        }
-        self.since_ms.unwrap_or(self.started_at_ms)
     }
 
     /// Removes the findings that can wait. Attacks cannot, and neither can what may come from a new advisory.
@@ -122,15 +105,13 @@ impl Watch {
     }
 }
 
-/// Returns `None` if the store fails.
-async fn read_or_record_since(app: &App, proposed_ms: u64) -> Option<u64> {
-    let records = app.store.sbom_records();
-    let stored = records.content(SINCE_RECORD).await.ok()?;
-    let recorded_ms = stored.and_then(|bytes| serde_json::from_slice(&bytes).ok());
-    if recorded_ms.is_none() {
-        records.put(SINCE_RECORD, proposed_ms.to_string().into()).await.ok()?;
-    }
-    recorded_ms.or(Some(proposed_ms))
+/// Returns the sequence of the event that has raised the feature level to [`LOCK_FILES_LEVEL`].
+fn lock_files_watched_since(app: &App) -> Result<Option<u64>, ReadError> {
+    let newest_first = app.cluster.stream_events(&StreamId::Installation, None, usize::MAX)?;
+    let raised = newest_first.iter().rfind(|it| {
+        matches!(it.event, Event::Installation(InstallationEvent::FeatureLevelRaised { level }) if LOCK_FILES_LEVEL <= level)
+    });
+    Ok(raised.map(|it| it.sequence))
 }
 
 fn unreported<'a>(survey: &'a Survey, known: &ReportedFindings) -> Vec<NewFinding<'a>> {
@@ -155,13 +136,13 @@ fn reports_about(
     new: &[NewFinding<'_>],
     known: &ReportedFindings,
     must_sum_up: bool,
-    since_ms: u64,
+    watched_since: Option<u64>,
 ) -> Result<Vec<FindingsReport>, ReadError> {
     let read = survey.sections.iter().filter(|(_, state)| state.revision > 0);
     let stored = read.map(|(key, _)| key.0).filter(|it| survey.stored_ecosystems.contains(it));
     let first_compared = &BTreeSet::from_iter(stored) - &known.ecosystems;
 
-    let Impact { report, examples } = impact_of(app, survey, new, known, since_ms)?;
+    let Impact { report, examples } = impact_of(app, survey, new, known, watched_since)?;
     let mut concerned = examples.values().filter_map(|it| it.component.ecosystem());
     let is_first = concerned.any(|ecosystem| first_compared.contains(&ecosystem));
 
@@ -171,7 +152,7 @@ fn reports_about(
     } else {
         for (id, example) in &examples {
             let same = Vec::from_iter(new.iter().copied().filter(|it| it.advisory() == *id));
-            let of_one = impact_of(app, survey, &same, known, since_ms)?.report;
+            let of_one = impact_of(app, survey, &same, known, watched_since)?.report;
             reports.extend(in_parts(FindingsReport { subject: Some(example.subject()), ..of_one }));
         }
     }
@@ -197,7 +178,7 @@ fn impact_of<'a>(
     survey: &Survey,
     new: &[NewFinding<'a>],
     known: &ReportedFindings,
-    since_ms: u64,
+    watched_since: Option<u64>,
 ) -> Result<Impact<'a>, ReadError> {
     let mut packages = Vec::new();
     let mut examples = BTreeMap::new();
@@ -210,7 +191,7 @@ fn impact_of<'a>(
             it.affected.numbers().any(|position| !at_position(new, position).is_empty())
         };
         for release in package.releases.iter().filter(has_new) {
-            let is_old = is_old_crate(app, release, since_ms)?;
+            let is_old = is_old_crate(app, release, watched_since)?;
             let mut is_affected = false;
             for &found in release.affected.numbers().flat_map(|it| at_position(new, it)) {
                 let key = found.key_for(&package.id);
@@ -247,9 +228,13 @@ fn impact_of<'a>(
 }
 
 /// Of such a crate, only attacks are reported. Otherwise, an upgrade or an import would announce the flaws of years as news.
-fn is_old_crate(app: &App, release: &SurveyedRelease, since_ms: u64) -> Result<bool, ReadError> {
+fn is_old_crate(
+    app: &App,
+    release: &SurveyedRelease,
+    watched_since: Option<u64>,
+) -> Result<bool, ReadError> {
     let Some(tarball) = release.tarball else { return Ok(false) };
-    if tarball.published_at_ms < since_ms {
+    if watched_since.is_none_or(|since| tarball.sequence < since) {
         return Ok(true);
     }
     // An import announces no version, whatever time the other registry has reported.
