@@ -46,9 +46,12 @@ RUN set -eu; \
     install -m 0755 /out/cratekeeper /image/usr/bin/cratekeeper; \
     find /out \( -name 'LICENSE-*' -o -name '*.cdx.json' \) -exec install -m 0644 -t /image/usr/share/doc/cratekeeper {} +; \
     libraries="$(ldd /out/cratekeeper | grep -o '/[^ ]*')"; \
+    packages=ca-certificates; \
     for library in $libraries; do \
         cp --dereference --parents "$library" /image/; \
-        package="$(dpkg --search "$(readlink -f "$library")" "$library" 2>/dev/null | head -n 1 | cut -d : -f 1)"; \
+        packages="$packages $(dpkg --search "$(readlink -f "$library")" "$library" 2>/dev/null | head -n 1 | cut -d : -f 1)"; \
+    done; \
+    for package in $packages; do \
         if [ -e "/usr/share/doc/$package/copyright" ]; then \
             install -D --mode 0644 "/usr/share/doc/$package/copyright" "/image/usr/share/doc/$package/copyright"; \
         fi; \

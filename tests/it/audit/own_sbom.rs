@@ -1,26 +1,49 @@
 //! The SBOM and the notices that are shipped with the program.
 
 use std::fs;
+use std::path::Path;
 
-use cratekeeper_tests::{Cli, Setup, workspace};
+use cratekeeper_tests::{Cli, Scratch, Setup, workspace};
+
+const SBOM: &str = "cratekeeper.cdx.json";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn audit_checks_all_crates_of_the_program() {
     let cluster = Setup::nodes(1).start_with(|it| it.advise("hex", "patched = []")).await;
-    let folder = cluster.scratch.path().join("licenses");
-    Cli::of(workspace().join("scripts/write-licenses")).arg(&folder).ok().await;
+    let (list, notices) = write_licenses(cluster.scratch.path(), &[]).await;
 
-    let sbom = folder.join("cratekeeper.cdx.json");
-    let report = cluster.cli("audit").arg(&sbom).ok().await;
-    assert!(report.contains("TEST-hex") && !report.contains("not checked"), "{report}");
+    let report = cluster.cli("audit").arg(cluster.scratch.path().join(SBOM)).ok().await;
+    let count = format!("{} packages", list.matches("\"library\"").count());
+    assert!(report.contains("TEST-hex") && report.contains(&count), "{count}: {report}");
+    assert!(!report.to_lowercase().contains("not checked"), "{report}");
 
-    // Public crates can have the names of ours, and the tests are not shipped.
-    let list = fs::read_to_string(sbom).unwrap();
-    assert!(!list.contains("cargo/cratekeeper") && !list.contains("cargo/insta@"));
-
-    let notices = fs::read(folder.join("LICENSE-THIRD-PARTY")).unwrap();
-    let notices = String::from_utf8_lossy(&notices);
-    for part in ["\nopenraft ", "The LevelDB Authors", "Mozilla Public License"] {
+    // Public crates can have the names of ours. Tests and macros are not shipped.
+    for name in ["cratekeeper", "insta@", "syn@"] {
+        assert!(!list.contains(&format!("cargo/{name}")), "{name}");
+    }
+    for part in ["The LevelDB Authors", "Facebook, Inc.", "xxHash", "Ethiraric", "Mozilla Public"] {
         assert!(notices.contains(part), "{part}");
     }
+    assert!(!notices.contains("AFFERO"), "the program has no code under this license");
+}
+
+#[tokio::test]
+async fn the_files_of_the_cli_omit_the_crates_of_nodes() {
+    let scratch = Scratch::new();
+    let (list, notices) = write_licenses(scratch.path(), &["--no-default-features"]).await;
+
+    for text in [list, notices] {
+        assert!(text.contains("reqwest") && !text.contains("rocksdb"));
+    }
+}
+
+/// Returns the SBOM and the notices.
+async fn write_licenses(folder: &Path, options: &[&str]) -> (String, String) {
+    let script = Cli::of(workspace().join("scripts/write-licenses"));
+    // Many CI jobs set this variable.
+    script.arg(folder).args(options).env("CARGO_TERM_COLOR", "always").ok().await;
+
+    let read =
+        |name| String::from_utf8_lossy(&fs::read(folder.join(name)).expect(name)).into_owned();
+    (read(SBOM), read("LICENSE-THIRD-PARTY"))
 }
