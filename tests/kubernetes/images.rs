@@ -19,7 +19,7 @@ fn the_previous_release_can_be_built() {
 async fn the_images_can_be_built_and_pushed() {
     let terminal = Terminal::open("images").await;
     let base = r#"
-        cp "$SOURCES"/LICENSE-{APACHE,MIT} .
+        mkdir context && cp "$SOURCES"/LICENSE-{APACHE,MIT} context
         buildah from --name base scratch
         buildah add base "$CRATEKEEPER_TOOLS/debian-systemd.tar" /
         buildah commit --quiet --rm base localhost/debian-base"#;
@@ -38,7 +38,9 @@ async fn build(terminal: &Terminal, program: &Path, version: &str) {
     let strip =
         format!("mkdir -p target/dist && strip -o target/dist/cratekeeper '{}'", program.display());
     terminal.run(&strip).await;
-    let commands = block("deploy/container/README.md", "BINARY=prebuilt");
+    // That script may need the network. `scripts/prove packages` runs it.
+    let commands = block("deploy/container/README.md", "BINARY=prebuilt")
+        .replace("scripts/write-licenses context && ", "");
     terminal.run(&commands.replace(VERSION, version)).await;
     let image = format!("cratekeeper:{version}");
     push(terminal, &image, &image).await;
