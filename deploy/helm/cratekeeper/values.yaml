@@ -132,9 +132,9 @@ issuers: {}
 webhooks: {}
 
 policy:
-  # -- Advisories about malware and vulnerabilities, for mirrored crates: the URL of an archive, or an absolute path on an extra volume. Empty: none.
+  # -- RustSec's advisories, for the mirror and for audits of crates: the URL of an archive, or an absolute path on an extra volume. Empty: none.
   advisories: ""
-  # -- Advisories for public npm and Python packages: the URL of the OSV database, or the absolute path of its copy on an extra volume. Empty: none.
+  # -- OSV's advisories, for mirrors and audits, including those of crates: the URL of the OSV database, or the absolute path of its copy on an extra volume. Empty: none.
   osv: ""
 
 tls:

@@ -427,7 +427,7 @@ pub(super) struct Registry {
     pub(super) read_access: String,
     /// How long a node without contact with a quorum of the nodes still accepts tokens for reads, in seconds. It may have missed
     /// a revocation. After that time, it answers reads with a token with 503. If `read_access` is `authenticated`, it also
-    /// reports not ready. Changes are not affected, because they always need a quorum.
+    /// reports not ready. `reads_without_quorum_seconds` can extend that time. Changes are not affected, because they always need a quorum.
     pub(super) token_trust_seconds: u64,
     /// How long a node keeps serving reads and accepting tokens while the cluster has no quorum, in seconds, also after a restart. 0 turns
     /// that off, and the maximum is 604800 (7 days). The node needs its blob storage, and stops if that shows a working quorum.
