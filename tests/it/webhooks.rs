@@ -42,6 +42,22 @@ async fn a_position_from_before_the_founding_loses_no_event() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_leader_keeps_waiting_events_when_their_position_is_lost() {
+    let mut receiver = WebhookReceiver::start().await;
+    let cluster = Setup::nodes(1).set("webhook.ci", receiver.settings()).start().await;
+    receiver.kill();
+    publish(&cluster.admin(), "anvils", "1.0.0").await;
+
+    let path = cluster.store().join("webhooks/ci");
+    std::fs::remove_file(&path).unwrap();
+    wait_until("the leader stores the position again", async || path.exists()).await;
+
+    receiver.restart().await;
+    cluster.cli("webhook resend ci").ok().await;
+    wait_until("the event arrives", async || !receiver.accepted().is_empty()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn webhooks_lose_no_event() {
     let mut receiver = WebhookReceiver::start().await;
     let setup = Setup::nodes(3).balanced();

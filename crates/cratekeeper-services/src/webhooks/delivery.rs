@@ -97,12 +97,17 @@ pub async fn keep_delivering(app: Arc<App>, webhook: Arc<Webhook>) {
     for outcome in ["accepted", "failed", "skipped"] {
         count(&webhook, outcome, 0);
     }
+
+    let mut last_position = None;
     loop {
+        // Another leader may get further.
+        last_position = last_position.filter(|_| app.cluster.is_leader());
+
         let mut pause = LEADER_CHECK_INTERVAL;
         // A node leads before it has founded the cluster. A position from then would belong to no history, and be dropped later.
         if leads(&app.cluster)
             && app.cluster.history().is_ok_and(|head| !head.history.is_empty())
-            && let Err(End::Failed(error)) = deliver(&app, &webhook).await
+            && let Err(End::Failed(error)) = deliver(&app, &webhook, &mut last_position).await
         {
             tracing::warn!(
                 webhook = webhook.name,
@@ -120,32 +125,28 @@ fn leads(cluster: &Cluster) -> bool {
     cluster.is_leader() && cluster.has_quorum()
 }
 
-async fn deliver(app: &Arc<App>, webhook: &Arc<Webhook>) -> Result<Infallible, End> {
-    let mut newest = app.cluster.sequence();
-    let mut delivery = Delivery::begin(app, webhook).await?;
-    loop {
-        let after = delivery.position.sequence;
-        let events = app.cluster.events(after, EVENTS_READ)?;
-        for recorded in &events {
-            // A chat may already have got this event, together with an earlier one.
-            if delivery.position.sequence < recorded.sequence {
-                delivery.handle(recorded).await?;
-            }
-        }
-        if events.is_empty() {
-            delivery.wait_for_events(&mut newest).await?;
-        }
-        // There can be thousands of events that the receiver does not get.
-        yield_now().await;
-    }
+/// `last_position` takes the place of the stored one if that is lost, for example with the bucket.
+async fn deliver(
+    app: &Arc<App>,
+    webhook: &Arc<Webhook>,
+    last_position: &mut Option<Position>,
+) -> Result<Infallible, End> {
+    let mut delivery = Delivery::begin(app, webhook, last_position.clone()).await?;
+    let end = delivery.follow_events().await;
+    *last_position = Some(delivery.position);
+    end
 }
 
 impl<'a> Delivery<'a> {
-    async fn begin(app: &'a Arc<App>, webhook: &'a Arc<Webhook>) -> Result<Delivery<'a>, End> {
+    async fn begin(
+        app: &'a Arc<App>,
+        webhook: &'a Arc<Webhook>,
+        last_position: Option<Position>,
+    ) -> Result<Delivery<'a>, End> {
         let records = app.store.webhook_records();
         let (stored, stamp) = stored_position(&records, &webhook.name).await?;
         let history = stored.as_ref().map(|stored| stored.history.clone());
-        let position = Position::resume(stored, &app.cluster)?;
+        let position = Position::resume(stored.or(last_position), &app.cluster)?;
         let is_new = history.as_ref() != Some(&position.history);
         let now = Instant::now();
         let mut delivery = Delivery {
@@ -167,6 +168,24 @@ impl<'a> Delivery<'a> {
             delivery.save().await?;
         }
         Ok(delivery)
+    }
+
+    async fn follow_events(&mut self) -> Result<Infallible, End> {
+        let mut newest = self.app.cluster.sequence();
+        loop {
+            let events = self.app.cluster.events(self.position.sequence, EVENTS_READ)?;
+            for recorded in &events {
+                // A chat may already have got this event, together with an earlier one.
+                if self.position.sequence < recorded.sequence {
+                    self.handle(recorded).await?;
+                }
+            }
+            if events.is_empty() {
+                self.wait_for_events(&mut newest).await?;
+            }
+            // There can be thousands of events that the receiver does not get.
+            yield_now().await;
+        }
     }
 
     async fn handle(&mut self, recorded: &RecordedEvent) -> Result<(), End> {

@@ -127,7 +127,7 @@ pub async fn stored_position(
     };
     let position = serde_json::from_slice(&object.bytes);
     let position = position.inspect_err(|error| {
-        tracing::error!(webhook, %error, "the position of a webhook is corrupt, so it continues with the next event");
+        tracing::error!(webhook, %error, "the position of a webhook is corrupt, so its receiver may miss events");
     });
     Ok((position.ok(), Some(object.stamp)))
 }
