@@ -11,6 +11,7 @@ use cratekeeper_services::app::App;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout};
 
+use super::refill_claim::provisional_history;
 use super::store::current_owner;
 
 /// Pause after a save or a failure. A change after the pause is saved within a second.
@@ -96,6 +97,11 @@ impl EventSaving {
         let owner = current_owner(store)
             .await?
             .with_context(|| format!("{} has no file CLUSTER", store.name()))?;
+        ensure!(
+            provisional_history(&owner).is_none(),
+            "{} was refilled, and this registry has not claimed it yet",
+            store.name()
+        );
         ensure!(
             self.app.cluster.is_own_claim(&owner)?,
             "{} belongs to another registry. If that one is permanently gone, write `{} {}` to the file CLUSTER there",
