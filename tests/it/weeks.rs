@@ -6,6 +6,7 @@ mod builds;
 mod calendar;
 mod company;
 mod incidents;
+mod losses;
 mod messages;
 mod storage;
 mod world;
@@ -18,13 +19,13 @@ use futures::FutureExt;
 
 use self::company::Company;
 
-// The days on which something happens. The company installs release 0.5.0 on day 0.
+// The days on which something happens. The company installs release 0.6.0 on day 0.
 /// A customer gets the build of this day, and installs it on every later one.
 const DELIVERY: u8 = 2;
 const QUOTA: u8 = 3;
 const DENIAL: u8 = 5;
 const DEPARTURE: u8 = 7;
-/// By now, the retention of release 0.5.0 has hidden the first build.
+/// By now, the retention of release 0.6.0 has marked the first build.
 const UPGRADE_BEGINS: u8 = 11;
 const UPGRADE_ENDS: u8 = 12;
 const RECEIVER_FAILS: u8 = 13;
@@ -32,13 +33,18 @@ const VOLUME_LOSS: u8 = 14;
 const RECEIVER_RETURNS: u8 = 15;
 const INTERNSHIP_ENDS: u8 = 16;
 const MALWARE: u8 = 17;
-const DISASTER: u8 = 23;
-const LAST_DAY: u8 = 24;
+const OUTAGE: u8 = 19;
+/// By now, retention deletes a build every day.
+const BUCKET_LOSS: u8 = 21;
+/// By now, retention has marked the unused builds again.
+const MAJORITY_LOSS: u8 = 30;
+const DISASTER: u8 = 31;
+const LAST_DAY: u8 = 32;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn builds_survive_an_upgrade_a_lost_volume_malware_and_a_restore() {
+async fn builds_survive_an_upgrade_malware_and_the_loss_of_quorum_bucket_and_volumes() {
     let began = Instant::now();
-    let Some(release) = older_release("0.5.0") else {
+    let Some(release) = older_release("0.6.0") else {
         return;
     };
     let Some(mut company) = Box::pin(Company::start(release)).await else {
@@ -65,10 +71,7 @@ async fn builds_survive_an_upgrade_a_lost_volume_malware_and_a_restore() {
 async fn live_through(company: &mut Company, day: u8) {
     company.world.release(day + 1, company.calendar.midnight(day));
     company.begin(day).await;
-    // An upgraded leader pauses retention until all nodes are upgraded.
-    if day != UPGRADE_ENDS {
-        storage::wait_for_retention(company).await;
-    }
+    storage::wait_for_retention(company).await;
 
     match day {
         QUOTA => storage::limit_the_labs(company).await,
@@ -77,10 +80,13 @@ async fn live_through(company: &mut Company, day: u8) {
         UPGRADE_BEGINS => incidents::upgrade_two_nodes(company).await,
         UPGRADE_ENDS => incidents::upgrade_the_rest(company).await,
         RECEIVER_FAILS => company.world.receiver.kill(),
-        VOLUME_LOSS => incidents::lose_the_leaders_volume(company).await,
+        VOLUME_LOSS => losses::lose_the_leaders_volume(company).await,
         RECEIVER_RETURNS => messages::restart_the_receiver(company).await,
         MALWARE => incidents::find_malware_in_yesterdays_build(company).await,
-        DISASTER => incidents::lose_all_volumes_and_restore(company).await,
+        OUTAGE => losses::lose_the_quorum_until_the_nodes_return(company).await,
+        BUCKET_LOSS => losses::lose_the_bucket_and_refill_it(company).await,
+        MAJORITY_LOSS => losses::lose_two_volumes_and_restore_the_third(company).await,
+        DISASTER => losses::lose_all_volumes_and_restore(company).await,
         _ => {}
     }
 

@@ -14,7 +14,7 @@ use crate::operator_mistakes::publish;
 
 pub(crate) const LIMIT_KEY: &str = "registry.reads_without_quorum_seconds";
 const INDEX_FILE: &str = "/index/ke/pt/kept";
-const CHANGE_ERROR: &str = "Builds still work";
+pub(crate) const CHANGE_ERROR: &str = "Builds still work";
 /// Longer than a node accepts tokens without the setting, and than a restarted node watches the blob storage.
 const WATCHED_FOR: Duration = Duration::from_secs(9);
 const STOPS_WITHIN: Duration = Duration::from_secs(15);

@@ -44,7 +44,7 @@ pub(crate) async fn prepare(config: &Path) -> (String, String) {
     })
     .await;
     let key = ask(config, &["key", "create", "ck"]);
-    allow_key(config);
+    allow_key(config, BUCKET);
     (field(&key, "Key ID:"), field(&key, "Secret key:"))
 }
 
@@ -52,12 +52,16 @@ pub(crate) async fn prepare(config: &Path) -> (String, String) {
 pub(crate) fn replace_bucket(config: &Path) {
     ask(config, &["bucket", "alias", BUCKET, "lost"]);
     ask(config, &["bucket", "unalias", BUCKET]);
-    ask(config, &["bucket", "create", BUCKET]);
-    allow_key(config);
+    add_bucket(config, BUCKET);
 }
 
-fn allow_key(config: &Path) {
-    ask(config, &["bucket", "allow", "--read", "--write", "--owner", BUCKET, "--key", "ck"]);
+pub(crate) fn add_bucket(config: &Path, bucket: &str) {
+    ask(config, &["bucket", "create", bucket]);
+    allow_key(config, bucket);
+}
+
+fn allow_key(config: &Path, bucket: &str) {
+    ask(config, &["bucket", "allow", "--read", "--write", "--owner", bucket, "--key", "ck"]);
 }
 
 fn ask(config: &Path, arguments: &[&str]) -> String {

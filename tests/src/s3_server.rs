@@ -5,7 +5,7 @@ mod service;
 
 use std::fs;
 use std::net::Ipv4Addr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use cratekeeper_store::S3Options;
 
@@ -67,8 +67,17 @@ impl S3Server {
 
     /// Replaces Garage's bucket with an empty one of the same name.
     pub fn lose_bucket(&self) {
+        garage::replace_bucket(self.garage_config());
+    }
+
+    /// Adds another bucket to Garage, for the same key.
+    pub fn add_bucket(&self, bucket: &str) {
+        garage::add_bucket(self.garage_config(), bucket);
+    }
+
+    fn garage_config(&self) -> &Path {
         let Program::Garage(config) = &self.program else { panic!("the server is not Garage") };
-        garage::replace_bucket(config);
+        config
     }
 
     /// Returns the name of the server that replaces the one of this package.

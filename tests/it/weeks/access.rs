@@ -102,7 +102,7 @@ pub(super) async fn hidden_packages_stay_hidden(company: &Company) {
     }
 
     // Both must ask the same node to share its caches. The nodes take turns.
-    let nodes = &company.cluster.nodes;
+    let nodes = Vec::from_iter(company.cluster.nodes.iter().filter(|node| node.running()));
     let visitor = Visitor::new(&nodes[usize::from(company.today) % nodes.len()].url());
     let admin = visitor.with_token(&company.cluster.admin_token);
     let bob = visitor.with_token(company.staff.bob.token());

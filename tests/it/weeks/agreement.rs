@@ -3,14 +3,14 @@
 use cratekeeper_tests::{prerelease, wait_until};
 use serde_json::Value;
 
-use super::MALWARE;
 use super::builds::{IMAGE, KIT};
 use super::company::Company;
 use super::incidents::ADVISORY;
 use super::storage::{State, expected_state};
 use super::world::{DEPENDENCY, version_of};
+use super::{BUCKET_LOSS, MALWARE};
 use crate::audit::settled_audit;
-use crate::recall::{listed, recall_with_all_nodes};
+use crate::recall::{listed, recall_with_all_nodes, warnings};
 
 pub(super) async fn nodes_pages_and_commands_agree(company: &Company) {
     wait_until("the cluster is healthy", async || {
@@ -94,20 +94,32 @@ async fn agree_on_the_verdict(company: &Company, day: u8, has_malware: bool) {
 }
 
 /// One release has the malware in its SBOM. The image has none, so only Alice's downloads reveal it.
+/// Once their records are lost with the bucket, the image must count as unknown, and never as clean.
 async fn agree_on_the_recall(company: &Company, day: u8) {
     let malware = format!("npm/{DEPENDENCY}@{}", version_of(day));
     let (version, tag) = (prerelease("npm", day), format!("git-{day}"));
+    let has_downloads = company.today < BUCKET_LOSS;
+    let image = format!("{IMAGE} {tag} ");
     for node in company.cluster.admins() {
         let answer = recall_with_all_nodes(&node, &malware).await;
-        for release in [format!("{KIT} {version} listed"), format!("{IMAGE} {tag} same_day")] {
-            assert!(listed(&answer, "releases").contains(&release), "{release} in {answer}");
+        let has = |list, start: &str| listed(&answer, list).iter().any(|it| it.starts_with(start));
+        assert!(has("releases", &format!("{KIT} {version} listed")), "{answer}");
+        if has_downloads {
+            assert!(has("releases", &format!("{image}same_day")), "{answer}");
+        } else {
+            assert!(has("unknown", &image), "{answer}");
+            assert!(!warnings(&answer, "before_records").is_empty(), "{answer}");
         }
     }
 
     let admin = company.cluster.admin();
     let page = company.page(&admin, &format!("/recall?version={malware}")).await;
+    let mut parts = vec![ADVISORY, &version];
+    if has_downloads {
+        parts.extend(["alice", &tag]);
+    }
     for text in [page, company.cli("recall --malware").ok().await] {
-        for part in [ADVISORY, "alice", version.as_str(), tag.as_str()] {
+        for part in &parts {
             assert!(text.contains(part), "{part} in {text}");
         }
     }

@@ -166,6 +166,11 @@ pub(super) async fn earlier_builds_work_unless_refused(company: &Company) {
     }
 }
 
+pub(super) async fn the_customers_crates_still_build(company: &Company) {
+    let project = &company.builds[&DELIVERY].project;
+    cargo_without_cache(company).ok(project, &["build", "--locked"]).await;
+}
+
 async fn repeat(company: &Company, day: u8, build: &Build) {
     let (cargo, alice) = (cargo_without_cache(company), &company.staff.alice);
     let (command, mut files) = (["build", "--locked"], build.files.clone());

@@ -62,9 +62,9 @@ impl Company {
         self.go_to(hour - 1).await;
         self.go_to(hour).await;
 
-        let show = format!("backup show {BACKUPS} --output json --config");
+        let show = format!("backup show {BACKUPS} --output json");
         wait_until("the scheduled backup is complete", async || {
-            let shown = self.cli(&show).arg(self.cluster.nodes[0].config()).run().await;
+            let shown = self.node_cli(&show).run().await;
             let manifest: Value = serde_json::from_str(&shown.stdout).unwrap_or_default();
             manifest["last_sequence"].as_u64() >= Some(sequence)
         })

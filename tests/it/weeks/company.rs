@@ -15,13 +15,13 @@ use super::messages::SECRET;
 use super::world::World;
 use super::{UPGRADE_ENDS, storage};
 
-pub(super) const BACKUPS: &str = "s3://crates/backups";
+pub(super) const BACKUPS: &str = "s3://backups/production";
 /// Its place among the nodes.
 pub(super) const REPLICA: usize = 3;
 
 pub(super) struct Company {
     /// Is dropped first, because the cluster deletes its directory.
-    _s3: S3Server,
+    pub(super) s3: S3Server,
     pub(super) bucket: Store,
     pub(super) cluster: Cluster,
     pub(super) world: World,
@@ -39,10 +39,8 @@ impl Company {
     /// Returns `None` if nginx is not installed.
     pub(super) async fn start(old_release: PathBuf) -> Option<Box<Company>> {
         let (scratch, calendar) = (Scratch::new(), Calendar::from_tomorrow());
-        let s3 = match S3Server::product() {
-            Some(_) => S3Server::start(&scratch).await,
-            None => S3Server::accepting_any_time(&scratch).await,
-        };
+        let s3 = S3Server::garage(&scratch).await;
+        s3.add_bucket("backups");
         let bucket = Store::s3(s3.options("")).await.expect("a client");
         let world = World::start().await;
         world.release(1, calendar.midnight(0));
@@ -54,7 +52,7 @@ impl Company {
         let cluster = Box::pin(install(setup, scratch)).await?;
         let staff = Staff::hire(&cluster.admin(), &calendar).await;
         let company = Box::new(Company {
-            _s3: s3,
+            s3,
             bucket,
             cluster,
             world,
@@ -72,22 +70,23 @@ impl Company {
         Some(company)
     }
 
-    pub(super) fn is_upgraded(&self) -> bool {
-        UPGRADE_ENDS <= self.today
-    }
-
     /// A command of the administrator, who upgrades the CLI together with the last node.
     pub(super) fn cli(&self, arguments: &str) -> Cli {
-        if self.is_upgraded() {
+        if UPGRADE_ENDS <= self.today {
             self.cluster.cli(arguments)
         } else {
             self.cluster.cli_of(&self.old_release, arguments)
         }
     }
 
-    /// Returns a client with the same token for each node, because nginx would ask only one.
+    /// A command with the first node's configuration, which has the settings for the buckets.
+    pub(super) fn node_cli(&self, arguments: &str) -> Cli {
+        self.cli(arguments).arg("--config").arg(self.cluster.nodes[0].config())
+    }
+
+    /// Returns a client with the same token for each node that runs, because nginx would ask only one.
     pub(super) fn at_each_node(&self, person: &Client) -> Vec<Client> {
-        self.cluster.nodes.iter().map(|node| node.client(person.token())).collect()
+        self.cluster.admins().iter().map(|admin| admin.with_token(person.token())).collect()
     }
 
     pub(super) async fn page(&self, person: &Client, path: &str) -> String {

@@ -1,17 +1,17 @@
-//! The days that differ from the others: a denial, the upgrade, a lost volume, malware and the restore.
+//! The days that differ from the others: a denial, the upgrade and malware.
 
 use cratekeeper_domain::NEWEST_LEVEL;
-use cratekeeper_tests::{Cluster, wait_until};
+use cratekeeper_tests::{Cluster, Node, wait_until};
 
 use super::calendar::NOON_HOUR;
-use super::company::{BACKUPS, Company, REPLICA};
-use super::storage::wait_for_retention;
+use super::company::{Company, REPLICA};
 use super::world::{DEPENDENCY, public_paths, version_of};
+use crate::without_quorum::LIMIT_KEY;
 
 /// The prefix of the IDs under which OSV reports the malware.
 pub(super) const ADVISORY: &str = "MAL-2027-7";
-/// The highest feature level of release 0.5.0.
-const OLD_LEVEL: u32 = 21;
+/// The highest feature level of release 0.6.0.
+const OLD_LEVEL: u32 = 23;
 
 pub(super) async fn deny_yesterdays_dependency(company: &mut Company) {
     let yesterday = company.today - 1;
@@ -24,7 +24,7 @@ pub(super) async fn deny_yesterdays_dependency(company: &mut Company) {
 
 /// Both releases then serve a whole day together, and the new one leads.
 pub(super) async fn upgrade_two_nodes(company: &mut Company) {
-    upgrade(&mut company.cluster, [0, 1]).await;
+    restart(&mut company.cluster, &[0, 1], |node| node.use_binary(None)).await;
     company.cluster.transfer_leader(0).await;
 }
 
@@ -32,35 +32,29 @@ pub(super) async fn upgrade_the_rest(company: &mut Company) {
     let admin = company.cluster.admin();
     assert_eq!(admin.cluster().await["feature_level"], OLD_LEVEL);
 
-    upgrade(&mut company.cluster, [2, REPLICA]).await;
+    restart(&mut company.cluster, &[2, REPLICA], |node| node.use_binary(None)).await;
     wait_until("the feature level rises", async || {
         admin.cluster().await["feature_level"] == NEWEST_LEVEL
     })
     .await;
-    wait_for_retention(company).await;
+
+    // The upgrade notes advise these keys, which the old release rejects.
+    restart(&mut company.cluster, &[0, 1, 2, REPLICA], |node| {
+        node.set(LIMIT_KEY, 14_400);
+        node.set("backup.events_in_bucket", true);
+        node.set("backup.bucket_packages", true);
+    })
+    .await;
 }
 
-async fn upgrade(cluster: &mut Cluster, places: [usize; 2]) {
-    for place in places {
+async fn restart(cluster: &mut Cluster, places: &[usize], change: fn(&mut Node)) {
+    for &place in places {
         let node = &mut cluster.nodes[place];
         node.stop().await;
-        node.use_binary(None);
+        change(node);
         node.start();
         cluster.wait_members(3, 1).await;
     }
-}
-
-/// The leader has undelivered webhooks at this time.
-pub(super) async fn lose_the_leaders_volume(company: &mut Company) {
-    let cluster = &mut company.cluster;
-    // The first node is configured to found a cluster, not to join one.
-    cluster.transfer_leader(1).await;
-    cluster.nodes[1].kill();
-    cluster.nodes[1].wipe();
-
-    cluster.leader().await;
-    cluster.nodes[1].start();
-    cluster.wait_members(3, 1).await;
 }
 
 pub(super) async fn find_malware_in_yesterdays_build(company: &mut Company) {
@@ -76,25 +70,4 @@ pub(super) async fn find_malware_in_yesterdays_build(company: &mut Company) {
         }
     }
     company.refusals.insert(yesterday, "malware");
-}
-
-/// Only the bucket survives. Release 0.5.0 has written the first half of the backup in it.
-pub(super) async fn lose_all_volumes_and_restore(company: &mut Company) {
-    let history = company.cluster.admin().history().await;
-    company.wait_for_backup_at(NOON_HOUR).await;
-    for node in &mut company.cluster.nodes {
-        node.kill();
-        node.wipe();
-    }
-
-    let verify = company.cli(&format!("backup verify {BACKUPS} --tarballs --config"));
-    verify.arg(company.cluster.nodes[0].config()).ok().await;
-    company.cluster.nodes[0].set("cluster.restore_from", BACKUPS);
-    for node in &mut company.cluster.nodes {
-        node.start_and_wait().await;
-    }
-    company.cluster.wait_members(3, 1).await;
-
-    let restored = company.cluster.admin().history().await;
-    assert!(restored.starts_with(&history), "the restore has changed the event log");
 }

@@ -1,4 +1,4 @@
-//! What the receiver of webhooks must get, in spite of its outage, new leaders and the restore.
+//! What the receiver of webhooks must get, in spite of its outage, new leaders, the lost bucket and restores.
 
 use cratekeeper_tests::wait_until;
 use serde_json::Value;

@@ -8,15 +8,17 @@ use serde_json::Value;
 
 use super::builds::{IMAGE, IMAGE_NAME, Nightly, nightlies, objects};
 use super::company::Company;
-use super::{DELIVERY, DISASTER, QUOTA};
+use super::{BUCKET_LOSS, DELIVERY, DISASTER, MAJORITY_LOSS, QUOTA};
 
 const RULES: &str = r#"rule = [
   { name = "nightlies", packages = ["npm:*", "pypi:*", "maven:*", "go:*", "gem:*", "file:*"], keep = 1, unused = "7d" },
   { name = "commits", packages = ["image:*"], tags = "git-*", keep = 1, unused = "7d" },
 ]"#;
-/// A build is repeated on the next day, and must then be unused for 7 whole days.
-const MARKED_AFTER_DAYS: u8 = 9;
+/// After its last use, a build must be unused for 7 whole days.
+const MARKED_AFTER_DAYS: u8 = 8;
 const DELETED_AFTER_DAYS: u8 = MARKED_AFTER_DAYS + 8;
+/// A restore or lost records count as a use of all builds that are left.
+const GAPS: [u8; 3] = [BUCKET_LOSS, MAJORITY_LOSS, DISASTER];
 const MODEL: &str = "file:acme/model";
 
 #[derive(Debug, Clone, PartialEq)]
@@ -50,15 +52,19 @@ pub(super) async fn wait_for_retention(company: &Company) {
 
 /// Returns what the manual promises today for the nightlies of a day.
 pub(super) fn expected_state(company: &Company, day: u8) -> State {
-    let deleted_on = day + DELETED_AFTER_DAYS;
-    if day == DELIVERY || company.today < day + MARKED_AFTER_DAYS {
+    // A build is repeated on the next day.
+    let mut used_on = day + 1;
+    for gap in GAPS {
+        if gap <= company.today && gap < used_on + DELETED_AFTER_DAYS {
+            used_on = used_on.max(gap);
+        }
+    }
+
+    let deleted_on = used_on + DELETED_AFTER_DAYS;
+    if day == DELIVERY || company.today < used_on + MARKED_AFTER_DAYS {
         State::Usable
-    } else if !company.is_upgraded() || deleted_on <= company.today.min(DISASTER) {
-        // Release 0.5.0 hides versions instead of marking them.
+    } else if deleted_on <= company.today {
         State::Removed
-    } else if DISASTER <= company.today {
-        // A restore cancels all deletions.
-        State::Usable
     } else {
         State::Marked(company.calendar.midnight(deleted_on).date().to_string())
     }
@@ -82,7 +88,7 @@ pub(super) async fn only_unused_builds_are_deleted(company: &Company) {
 
     // Before the deletion, a request would count as a use.
     for &day in company.builds.keys() {
-        if company.is_upgraded() && expected_state(company, day) == State::Removed {
+        if expected_state(company, day) == State::Removed {
             for Nightly { path, .. } in nightlies(day) {
                 let text = company.staff.alice.get(&path).await.text();
                 assert!(text.contains("was removed by the retention rule"), "{path}: {text}");
