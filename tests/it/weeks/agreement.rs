@@ -10,7 +10,7 @@ use super::storage::{State, expected_state};
 use super::world::{DEPENDENCY, version_of};
 use super::{BUCKET_LOSS, MALWARE};
 use crate::audit::settled_audit;
-use crate::recall::{listed, recall_with_all_nodes, warnings};
+use crate::recall::{listed, recall_with_all_nodes};
 
 pub(super) async fn nodes_pages_and_commands_agree(company: &Company) {
     wait_until("the cluster is healthy", async || {
@@ -108,7 +108,7 @@ async fn agree_on_the_recall(company: &Company, day: u8) {
             assert!(has("releases", &format!("{image}same_day")), "{answer}");
         } else {
             assert!(has("unknown", &image), "{answer}");
-            assert!(!warnings(&answer, "before_records").is_empty(), "{answer}");
+            assert!(answer["summary"].to_string().contains("may be incomplete"), "{answer}");
         }
     }
 
