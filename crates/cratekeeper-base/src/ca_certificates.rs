@@ -43,10 +43,12 @@ impl CaCertificates {
         // This drops carriage returns, byte order marks and the zeros of UTF-16, even in a bundle that joins files with different encodings.
         let printable = bytes.iter().copied().filter(|byte| matches!(byte, b' '..=b'~' | b'\n'));
         let text = String::from_iter(printable.map(char::from));
-        let text = String::from_iter(text.lines().filter(|line| !line.trim().starts_with('#')));
+        let lines = text.split_inclusive('\n').filter(|line| !line.trim().starts_with('#'));
+        let text = String::from_iter(lines);
 
+        let blocks = text.split(BEGIN).zip(text.split(BEGIN).skip(1));
         let mut certificates = Vec::new();
-        for (number, block) in text.split(BEGIN).enumerate().skip(1) {
+        for (number, (_, block)) in (1..).zip(blocks.filter(|it| !is_prose(it.0, it.1))) {
             let corrupt = || CaFileError::Corrupt { file: file.to_owned(), number };
             certificates.push(decode(block).ok_or_else(corrupt)?);
         }
@@ -89,10 +91,16 @@ impl fmt::Debug for CaCertificates {
     }
 }
 
+/// Whether a sentence only mentions the [`BEGIN`] between these texts. In base64, every certificate starts with `MI`.
+fn is_prose(before: &str, after: &str) -> bool {
+    let follows_words = before.trim_end_matches(' ').ends_with(|last| !matches!(last, '\n' | '-'));
+    follows_words && !after.trim_start().starts_with("MI")
+}
+
 /// Decodes the certificate at the start of `block`.
 fn decode(block: &str) -> Option<Vec<u8>> {
     let (encoded, _) = block.split_once(END)?;
-    BASE64_STANDARD.decode(encoded.replace(' ', "")).ok().filter(|der| is_certificate(der))
+    BASE64_STANDARD.decode(encoded.replace([' ', '\n'], "")).ok().filter(|der| is_certificate(der))
 }
 
 /// The AWS SDK panics on certificates that fail this check.
@@ -108,7 +116,7 @@ fn advice(bytes: &[u8], text: &str) -> &'static str {
         ", only a private key. Use the CA's certificate instead"
     } else if text.contains("BEGIN PKCS7") || matches!(bytes, [0x30, 0x80..=0x83, ..]) {
         ". Convert a .p7b file with `openssl pkcs7 -print_certs`, or a .pfx file with `openssl pkcs12 -nokeys`"
-    } else if text.starts_with("LS0tLS1") {
+    } else if text.trim_start().starts_with("LS0tLS1") {
         ". Decode it with `base64 -d`"
     } else {
         ""
@@ -138,6 +146,8 @@ mod tests {
             (pem.trim().repeat(2).into_bytes(), 2),
             (pem.replace('\n', " ").into_bytes(), 1),
             (format!("subject=Zürich\n{key}{disabled}{pem}").into_bytes(), 1),
+            (format!("Keep {BEGIN} and {END}.\nStart at {BEGIN}\n{pem}").into_bytes(), 1),
+            (format!("Our CA: {pem}").into_bytes(), 1),
         ] {
             assert_eq!(parse(&saved).unwrap().pem(), pem.repeat(count));
         }
