@@ -50,6 +50,7 @@ async fn the_leader_keeps_waiting_events_when_their_position_is_lost() {
 
     let path = cluster.store().join("webhooks/ci");
     std::fs::remove_file(&path).unwrap();
+    cluster.cli("webhook resend ci").ok().await;
     wait_until("the leader stores the position again", async || path.exists()).await;
 
     receiver.restart().await;

@@ -176,9 +176,8 @@ pub async fn send_again(app: &App, webhook: &str, wanted: ResendRequest) -> Resu
         )));
     }
     let records = app.store.webhook_records();
-    let newest = Position::new(head.history, head.sequence);
     let now_ms = app.cluster.time_ms();
-    resend(&records, &webhook.name, &newest, wanted, now_ms).await.map_err(unreadable)
+    resend(&records, &webhook.name, &head.history, wanted, now_ms).await.map_err(unreadable)
 }
 
 fn find<'a>(app: &'a App, name: &str) -> Result<&'a Webhook, ApiError> {

@@ -132,19 +132,23 @@ pub async fn stored_position(
     Ok((position.ok(), Some(object.stamp)))
 }
 
-/// Replaces the position of a receiver. The leader notices that, and continues there. `newest` is the position of a receiver without one.
+/// Replaces the position of a receiver. The leader notices that, and continues there.
 pub async fn resend(
     records: &RecordStore,
     webhook: &str,
-    newest: &Position,
+    history: &str,
     wanted: ResendRequest,
     now_ms: u64,
 ) -> Result<(), RecordStoreError> {
     let mut attempts = 1;
     loop {
         let (stored, stamp) = stored_position(records, webhook).await?;
-        let stored = stored.filter(|stored| stored.history == newest.history);
-        let position = stored.unwrap_or_else(|| newest.clone());
+        let position = match (stored.filter(|stored| stored.history == history), wanted) {
+            (Some(stored), _) => stored,
+            (None, ResendRequest::After(sequence)) => Position::new(history.to_owned(), sequence),
+            // Only the leader knows which events are waiting. It stores the position, and sends them.
+            (None, _) => return Ok(()),
+        };
         let bytes = position.resent(wanted, now_ms).to_bytes();
         let replaced = records.replace(webhook, bytes, stamp.as_ref());
         match replaced.await {
