@@ -108,7 +108,6 @@ async fn agree_on_the_recall(company: &Company, day: u8) {
             assert!(has("releases", &format!("{image}same_day")), "{answer}");
         } else {
             assert!(has("unknown", &image), "{answer}");
-            assert!(answer["summary"].to_string().contains("may be incomplete"), "{answer}");
         }
     }
 
@@ -117,6 +116,8 @@ async fn agree_on_the_recall(company: &Company, day: u8) {
     let mut parts = vec![ADVISORY, &version];
     if has_downloads {
         parts.extend(["alice", &tag]);
+    } else {
+        parts.push("may be incomplete");
     }
     for text in [page, company.cli("recall --malware").ok().await] {
         for part in &parts {

@@ -62,12 +62,14 @@ impl Company {
         self.go_to(hour - 1).await;
         self.go_to(hour).await;
 
-        let show = format!("backup show {BACKUPS} --output json");
         wait_until("the scheduled backup is complete", async || {
-            let shown = self.node_cli(&show).run().await;
-            let manifest: Value = serde_json::from_str(&shown.stdout).unwrap_or_default();
-            manifest["last_sequence"].as_u64() >= Some(sequence)
+            self.last_sequence_in(BACKUPS).await >= Some(sequence)
         })
         .await;
+    }
+
+    pub(super) async fn last_sequence_in(&self, backup: &str) -> Option<u64> {
+        let shown = self.node_cli(&format!("backup show {backup} --output json")).run().await;
+        serde_json::from_str::<Value>(&shown.stdout).ok()?["last_sequence"].as_u64()
     }
 }

@@ -1,4 +1,4 @@
-//! The days on which the company loses a volume, the quorum, the bucket or all volumes, and follows the manual.
+//! The days on which the company loses a volume, the quorum, the bucket or all volumes.
 
 use cratekeeper_tests::{Package, wait_until};
 use serde_json::Value;
@@ -6,10 +6,12 @@ use serde_json::Value;
 use super::builds::CRATE;
 use super::calendar::NOON_HOUR;
 use super::company::{BACKUPS, Company, REPLICA};
-use super::{access, builds};
+use super::{access, builds, messages, storage};
 use crate::without_quorum::{CHANGE_ERROR, wait_serving_without_quorum};
 
 const RESCUE: &str = "s3://backups/rescue";
+/// A crate whose webhook is waiting when the bucket is lost.
+const UNANNOUNCED: &str = "bellows";
 /// The first node is configured to found a cluster, not to join one, so it is the one that survives.
 const LOST_VOTERS: [usize; 2] = [1, 2];
 
@@ -34,7 +36,6 @@ pub(super) async fn lose_the_quorum_until_the_nodes_return(company: &mut Company
     company.cluster.wait_members(3, 1).await;
 }
 
-/// No backup is awaited, so the remaining volume must have everything.
 pub(super) async fn lose_two_volumes_and_restore_the_third(company: &mut Company) {
     let history = company.cluster.admin().history().await;
     build_without_a_quorum(company).await;
@@ -44,6 +45,9 @@ pub(super) async fn lose_two_volumes_and_restore_the_third(company: &mut Company
 
     let rescue = company.node_cli(&format!("backup create --without-packages --to {RESCUE}"));
     rescue.arg("--data-dir").arg(&company.cluster.nodes[0].directory).ok().await;
+    // The restore would add the events that are saved in the bucket.
+    assert!(company.last_sequence_in(RESCUE).await >= Some(history.len() as u64));
+
     restore(company, RESCUE, &history).await;
 }
 
@@ -70,12 +74,21 @@ async fn build_without_a_quorum(company: &mut Company) {
 
 /// The nodes keep running. They also lose the records of downloads, on which retention and recalls rely.
 pub(super) async fn lose_the_bucket_and_refill_it(company: &mut Company) {
+    company.world.receiver.kill();
+    company.staff.alice.publish(&Package::new(UNANNOUNCED, "1.0.0")).await.expect_success();
     wait_for_backup_with_packages(company).await;
+    // The refill would hide what garbage collection has done.
+    storage::only_deleted_files_have_left_the_bucket(company).await;
+
     company.s3.lose_bucket();
     builds::the_customers_crates_still_build(company).await;
 
     company.node_cli(&format!("restore --packages-only --from {BACKUPS}")).ok().await;
     company.cluster.wait_members(3, 1).await;
+
+    messages::restart_the_receiver(company).await;
+    let is_meant = |data: &Value| data["name"] == UNANNOUNCED;
+    messages::wait_for_message(company, "version.published", UNANNOUNCED, is_meant).await;
 }
 
 /// Only the buckets survive. Release 0.6.0 has written the first part of the backup.

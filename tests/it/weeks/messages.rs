@@ -72,7 +72,7 @@ fn messages(company: &Company, kind: &str) -> Vec<Value> {
     accepted.filter(|it| it["type"] == kind).map(|mut it| it["data"].take()).collect()
 }
 
-async fn wait_for_message(
+pub(super) async fn wait_for_message(
     company: &Company,
     kind: &str,
     subject: &str,
