@@ -147,7 +147,10 @@ pub async fn resend(
             (Some(stored), _) => stored,
             (None, ResendRequest::After(sequence)) => Position::new(history.to_owned(), sequence),
             // Only the leader knows which events are waiting. It stores the position, and sends them.
-            (None, _) => return Ok(()),
+            (None, ResendRequest::Waiting) => return Ok(()),
+            (None, ResendRequest::Skipped) => {
+                return Err(RecordStoreError::Changed(webhook.to_owned()));
+            }
         };
         let bytes = position.resent(wanted, now_ms).to_bytes();
         let replaced = records.replace(webhook, bytes, stamp.as_ref());
