@@ -116,10 +116,10 @@ async fn agree_on_the_recall(company: &Company, day: u8) {
     let mut parts = vec![ADVISORY, &version];
     if has_downloads {
         parts.extend(["alice", &tag]);
-    } else {
-        parts.push("may be incomplete");
     }
-    for text in [page, company.cli("recall --malware").ok().await] {
+    let printed = company.cli("recall --malware").ok().await;
+    for (text, warning) in [(page, "may be incomplete"), (printed, "Warning: ")] {
+        assert!(has_downloads || text.contains(warning), "{warning} in {text}");
         for part in &parts {
             assert!(text.contains(part), "{part} in {text}");
         }

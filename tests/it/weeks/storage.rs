@@ -151,8 +151,12 @@ async fn listed_states(
 }
 
 pub(super) async fn only_deleted_files_have_left_the_bucket(company: &Company) {
+    wait_until("a file of the first build is deleted", async || {
+        !company.builds[&1].objects.is_subset(&objects(company).await)
+    })
+    .await;
+
     let left = objects(company).await;
-    assert!(!company.builds[&1].objects.is_subset(&left), "the first build still has all files");
     for (&day, build) in &company.builds {
         let is_deleted = expected_state(company, day) == State::Removed;
         assert!(is_deleted || build.objects.is_subset(&left), "files of day {day} are lost");
