@@ -94,8 +94,7 @@ impl fmt::Debug for CaCertificates {
 /// Whether a sentence only mentions the [`BEGIN`] between these texts. In base64, every certificate starts with `MI`.
 fn is_prose(before: &str, after: &str) -> bool {
     let follows_words = before.trim_end_matches(' ').ends_with(|last| !matches!(last, '\n' | '-'));
-    let body = after.trim_start_matches(|first: char| !first.is_ascii_uppercase());
-    follows_words && !body.starts_with("MI")
+    follows_words && !after.trim_start().starts_with("MI")
 }
 
 /// Decodes the certificate at the start of `block`.
@@ -149,6 +148,8 @@ mod tests {
             (format!("subject=Zürich\n{key}{disabled}{pem}").into_bytes(), 1),
             (format!("Keep {BEGIN} and {END}.\nStart at {BEGIN}\n{pem}").into_bytes(), 1),
             (format!("Our CA: {pem}").into_bytes(), 1),
+            (format!("{pem}; {}", pem.replace('\n', "\n; ")).into_bytes(), 1),
+            (format!("Copy from {BEGIN} on, for the MITM proxy:\n{pem}").into_bytes(), 1),
         ] {
             assert_eq!(parse(&saved).unwrap().pem(), pem.repeat(count));
         }
@@ -165,8 +166,6 @@ mod tests {
             (pem.replace("CERTIFICATE", "PKCS7"), "openssl pkcs7"),
             (BASE64_STANDARD.encode(&pem), "base64 -d"),
             (format!("{pem}{}", &pem[..100]), "certificate 2 in ca is incomplete"),
-            (format!("{pem}> {}", pem.replace('\n', "\n> ")), "certificate 2 in ca is incomplete"),
-            (format!("{pem}{pem:?}"), "certificate 2 in ca is incomplete"),
             (format!("{BEGIN}\nAAAA\n{END}"), "certificate 1 in ca is incomplete"),
         ] {
             let error = parse(saved.as_bytes()).unwrap_err();
