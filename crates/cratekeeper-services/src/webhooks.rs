@@ -25,7 +25,7 @@ use cratekeeper_domain::{
 pub use delivery::keep_delivering;
 pub use event_type::EventType;
 pub use message::Message;
-pub use position::{Position, ResendRequest, resend, stored_position};
+pub use position::{Position, ResendError, ResendRequest, resend, stored_position};
 pub use receiver::{Receiver, Secret};
 
 /// A receiver of events, and which ones it gets.

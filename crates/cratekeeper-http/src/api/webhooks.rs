@@ -10,7 +10,7 @@ use cratekeeper_api::{
 use cratekeeper_domain::Timestamp;
 use cratekeeper_services::app::App;
 use cratekeeper_services::webhooks::{
-    Message, Position, ResendRequest, Webhook, resend, stored_position,
+    Message, Position, ResendError, ResendRequest, Webhook, resend, stored_position,
 };
 use cratekeeper_store::RecordStoreError;
 use futures::future::try_join_all;
@@ -177,7 +177,11 @@ pub async fn send_again(app: &App, webhook: &str, wanted: ResendRequest) -> Resu
     }
     let records = app.store.webhook_records();
     let now_ms = app.cluster.time_ms();
-    resend(&records, &webhook.name, &head.history, wanted, now_ms).await.map_err(unreadable)
+    let resent = resend(&records, &webhook.name, &head.history, wanted, now_ms).await;
+    resent.map_err(|error| match error {
+        ResendError::PositionLost(_) => ApiError::invalid(error.to_string()),
+        ResendError::Store(error) => unreadable(error),
+    })
 }
 
 fn find<'a>(app: &'a App, name: &str) -> Result<&'a Webhook, ApiError> {

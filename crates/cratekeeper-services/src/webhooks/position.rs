@@ -36,6 +36,16 @@ pub enum ResendRequest {
     After(u64),
 }
 
+#[derive(Debug, thiserror::Error)]
+pub enum ResendError {
+    #[error(
+        "cannot resend the skipped events of `{0}`, because its position is lost. Run `cratekeeper webhook resend {0} --after SEQUENCE`"
+    )]
+    PositionLost(String),
+    #[error(transparent)]
+    Store(#[from] RecordStoreError),
+}
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SkippedRange {
     /// Sequence of the event before the first one.
@@ -139,7 +149,7 @@ pub async fn resend(
     history: &str,
     wanted: ResendRequest,
     now_ms: u64,
-) -> Result<(), RecordStoreError> {
+) -> Result<(), ResendError> {
     let mut attempts = 1;
     loop {
         let (stored, stamp) = stored_position(records, webhook).await?;
@@ -149,14 +159,14 @@ pub async fn resend(
             // Only the leader knows which events are waiting. It stores the position, and sends them.
             (None, ResendRequest::Waiting) => return Ok(()),
             (None, ResendRequest::Skipped) => {
-                return Err(RecordStoreError::Changed(webhook.to_owned()));
+                return Err(ResendError::PositionLost(webhook.into()));
             }
         };
         let bytes = position.resent(wanted, now_ms).to_bytes();
         let replaced = records.replace(webhook, bytes, stamp.as_ref());
         match replaced.await {
             Err(RecordStoreError::Changed(_)) if attempts < ATTEMPTS_MAX => attempts += 1,
-            replaced => return replaced.map(drop),
+            replaced => return Ok(replaced.map(drop)?),
         }
     }
 }
@@ -177,5 +187,18 @@ mod tests {
         assert_eq!(resent(ResendRequest::Waiting), (7, Some(2)));
         assert_eq!(resent(ResendRequest::Skipped), (2, None));
         assert_eq!(resent(ResendRequest::After(9)), (9, None));
+    }
+
+    #[tokio::test]
+    async fn skipped_events_cannot_be_resent_without_a_position() {
+        let directory = tempfile::tempdir().unwrap();
+        let records = RecordStore::directory(directory.path().to_owned());
+        let ask = async |wanted| resend(&records, "ci", "history", wanted, 1000).await;
+
+        let error = ask(ResendRequest::Skipped).await.unwrap_err().to_string();
+        assert!(error.contains("webhook resend ci --after"), "{error}");
+
+        ask(ResendRequest::After(3)).await.unwrap();
+        ask(ResendRequest::Skipped).await.unwrap();
     }
 }
