@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use cratekeeper_tests::lab::{self, Cut};
 use cratekeeper_tests::{
     Client, Cluster, Package, Setup, Workload, assert_nothing_lost, wait_for_within,
     wait_until_within,
@@ -213,19 +214,20 @@ async fn many_at_a_follower(stage: Stage) {
     }
 }
 
-/// The leader is paused until another node leads. After it resumes, it takes a while to notice this.
+/// The leader is cut off from the other nodes, so it does not notice that one of them leads.
 async fn stale_leader(stage: Stage) {
-    let cluster = stage.start(Setup::nodes(3)).await;
+    let setup = Setup::nodes(3).in_networks(lab::bridge().expect("faults can be injected"));
+    let cluster = stage.start(setup.set("http.publish_deadline_seconds", 5)).await;
     let leader = cluster.leader().await;
     let admin = cluster.admin_at(leader);
     let (owner, other) = (admin.publisher("owner").await, admin.publisher("other").await);
     owner.publish(&Package::new("shared", "1.0.0")).await.expect_ok("the first publish");
-    // The node accepts this request before the pause, and executes it afterwards.
+    // The node accepts this request before the cut, and executes it afterwards.
     admin.create_account("third", "publisher").await;
     let late = json!({"users": ["third"]}).to_string();
     let mut begun = begin(&cluster, leader, other.token(), late.len()).await;
-    cluster.nodes[leader].hold_up("vote-before-write=1*sleep(4000)").await;
-    cluster.nodes[leader].process().signal("STOP");
+    let network = |offset: usize| cluster.nodes[(leader + offset) % 3].network();
+    let _cut = Cut::between(&[network(0)], &[network(1), network(2)]);
     let next = another_leader(&cluster, leader).await;
 
     let there = cluster.admin_at(next);
@@ -235,7 +237,6 @@ async fn stale_leader(stage: Stage) {
     added.send(Method::PUT, path, Some(body.into())).await.expect_ok("another owner");
     let scopes = json!({"name": "fresh", "scopes": ["publish-update"]});
     let (_, fresh) = there.create_token("other", &scopes).await;
-    cluster.nodes[leader].process().signal("CONT");
     begun.write_all(late.as_bytes()).await.expect("it reads");
 
     // A barrier waits until the node has caught up with the leader. The node looks up an unknown token after a barrier, but does not
@@ -258,22 +259,26 @@ async fn stale_leader(stage: Stage) {
     }
 }
 
-/// Sends the head of a request that adds an owner of the crate `shared`.
+/// Sends the head of a request that adds an owner of the crate `shared`, and waits until the node asks for its body.
 async fn begin(cluster: &Cluster, place: usize, token: &str, body_bytes: usize) -> TcpStream {
     let connection = TcpStream::connect(cluster.nodes[place].http).await;
     let mut connection = connection.expect("it listens");
     let head = format!(
-        "PUT /api/v1/crates/shared/owners HTTP/1.1\r\nhost: x\r\nconnection: close\r\nauthorization: {token}\r\ncontent-type: application/json\r\ncontent-length: {body_bytes}\r\n\r\n"
+        "PUT /api/v1/crates/shared/owners HTTP/1.1\r\nhost: x\r\nconnection: close\r\nexpect: 100-continue\r\nauthorization: {token}\r\ncontent-type: application/json\r\ncontent-length: {body_bytes}\r\n\r\n"
     );
     let written = connection.write_all(head.as_bytes()).await;
     written.expect("it reads");
+
+    let mut interim = *b"HTTP/1.1 100 Continue\r\n\r\n";
+    connection.read_exact(&mut interim).await.expect("it answers");
+    assert!(interim.starts_with(b"HTTP/1.1 100"), "{}", interim.escape_ascii());
     connection
 }
 
-/// Returns the new leader as reported by the other nodes, without contacting the paused node.
-async fn another_leader(cluster: &Cluster, stopped: usize) -> usize {
+/// Returns the new leader as reported by the other nodes.
+async fn another_leader(cluster: &Cluster, former: usize) -> usize {
     wait_for_within("another leader", Duration::from_secs(60), async || {
-        for place in (0..3).filter(|place| *place != stopped) {
+        for place in (0..3).filter(|place| *place != former) {
             let metric = cluster.nodes[place].metric("cratekeeper_raft_is_leader");
             if metric.await == Some(1.0) {
                 return Some(place);
