@@ -117,8 +117,9 @@ async fn a_node_with_a_full_volume_steps_aside_until_it_is_larger(release: &Rele
     // Less than half of the reserve stays free, so the node also refuses log entries.
     let bytes = disk.f_bavail * disk.f_frsize - (64 << 20);
     fallocate(filler, FallocateFlags::empty(), 0, bytes).expect("the volume has this space");
+    // Right after the install, even a ready pod may not get requests yet.
     eventually("the full node gets no more requests", 60, async || {
-        is_avoided(release, &process).await
+        !release.pod(&full.name).await.ready && is_avoided(release, &process).await
     })
     .await;
 
