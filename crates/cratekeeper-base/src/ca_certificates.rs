@@ -43,7 +43,7 @@ impl CaCertificates {
         // This drops carriage returns, byte order marks and the zeros of UTF-16, even in a bundle that joins files with different encodings.
         let printable = bytes.iter().copied().filter(|byte| matches!(byte, b' '..=b'~' | b'\n'));
         let text = String::from_iter(printable.map(char::from));
-        let lines = text.split_inclusive('\n').filter(|line| !line.trim().starts_with('#'));
+        let lines = text.split_inclusive('\n').filter(|line| !is_comment(line.trim()));
         let text = String::from_iter(lines);
 
         let blocks = text.split(BEGIN).zip(text.split(BEGIN).skip(1));
@@ -89,6 +89,11 @@ impl fmt::Debug for CaCertificates {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{} CA certificates", self.0.len())
     }
+}
+
+/// A line of base64 can also start with two slashes.
+fn is_comment(line: &str) -> bool {
+    line.starts_with(['#', ';']) || (line.starts_with("//") && line.contains(BEGIN))
 }
 
 /// Whether a sentence only mentions the [`BEGIN`] between these texts. In base64, every certificate starts with `MI`.
@@ -149,6 +154,8 @@ mod tests {
             (format!("Keep {BEGIN} and {END}.\nStart at {BEGIN}\n{pem}").into_bytes(), 1),
             (format!("Our CA: {pem}").into_bytes(), 1),
             (format!("{pem}; {}", pem.replace('\n', "\n; ")).into_bytes(), 1),
+            (format!("{pem}; {pem}// {pem}").into_bytes(), 1),
+            (format!("{pem}> {}", pem.replace('\n', "\n> ")).into_bytes(), 1),
             (format!("Copy from {BEGIN} on, for the MITM proxy:\n{pem}").into_bytes(), 1),
         ] {
             assert_eq!(parse(&saved).unwrap().pem(), pem.repeat(count));
