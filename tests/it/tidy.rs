@@ -18,7 +18,7 @@ use cratekeeper_tests::workspace;
 const MAY_USE: [(&str, &str); 20] = [
     ("faults", ""),
     ("domain", ""),
-    ("base", "faults"),
+    ("base", "domain faults"),
     ("api", "base domain"),
     ("formats", "api domain"),
     ("identity", "base domain"),

@@ -5,7 +5,9 @@ use std::{fmt, fs, io};
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use cratekeeper_domain::tidy_pem;
 use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject;
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
@@ -23,12 +25,12 @@ pub enum CaFileError {
     Unreadable { file: PathBuf, error: io::Error },
     #[error("{} contains no PEM certificate{advice}", file.display())]
     NoCertificate { file: PathBuf, advice: &'static str },
-    #[error("certificate {number} in {} is incomplete or corrupt. Copy it again", file.display())]
+    #[error("certificate {number} in {} is incomplete or corrupt. Copy it again, with its line breaks", file.display())]
     Corrupt { file: PathBuf, number: usize },
 }
 
 impl CaCertificates {
-    /// Reads a PEM bundle, or one certificate in DER. Ignores everything between the certificates, such as comments and keys.
+    /// Reads a PEM bundle, or one certificate in DER. Ignores comments, keys, and certificates with text before their `BEGIN`.
     pub fn read(file: &Path) -> Result<CaCertificates, CaFileError> {
         let bytes = fs::read(file)
             .map_err(|error| CaFileError::Unreadable { file: file.to_owned(), error })?;
@@ -40,17 +42,16 @@ impl CaCertificates {
             return Ok(CaCertificates(vec![bytes.to_vec()]));
         }
 
-        // This drops carriage returns, byte order marks and the zeros of UTF-16, even in a bundle that joins files with different encodings.
-        let printable = bytes.iter().copied().filter(|byte| matches!(byte, b' '..=b'~' | b'\n'));
-        let text = String::from_iter(printable.map(char::from));
-        let lines = text.split_inclusive('\n').filter(|line| !is_comment(line.trim()));
-        let text = String::from_iter(lines);
+        // Joining files can leave byte order marks, the zeros of UTF-16, and two markers on one line.
+        let text = String::from_utf8_lossy(&tidy_pem(bytes))
+            .replace(['\u{feff}', '\0'], "")
+            .replace(&format!("{END}{BEGIN}"), &format!("{END}\n{BEGIN}"));
 
-        let blocks = text.split(BEGIN).zip(text.split(BEGIN).skip(1));
         let mut certificates = Vec::new();
-        for (number, (_, block)) in (1..).zip(blocks.filter(|it| !is_prose(it.0, it.1))) {
+        for (number, der) in (1..).zip(CertificateDer::pem_slice_iter(text.as_bytes())) {
             let corrupt = || CaFileError::Corrupt { file: file.to_owned(), number };
-            certificates.push(decode(block).ok_or_else(corrupt)?);
+            let der = der.ok().filter(|der| is_certificate(der)).ok_or_else(corrupt)?;
+            certificates.push(der.to_vec());
         }
         if certificates.is_empty() {
             let advice = advice(bytes, &text);
@@ -91,23 +92,6 @@ impl fmt::Debug for CaCertificates {
     }
 }
 
-/// A line of base64 can also start with two slashes.
-fn is_comment(line: &str) -> bool {
-    line.starts_with(['#', ';']) || (line.starts_with("//") && line.contains(BEGIN))
-}
-
-/// Whether a sentence only mentions the [`BEGIN`] between these texts. In base64, every certificate starts with `MI`.
-fn is_prose(before: &str, after: &str) -> bool {
-    let follows_words = before.trim_end_matches(' ').ends_with(|last| !matches!(last, '\n' | '-'));
-    follows_words && !after.trim_start().starts_with("MI")
-}
-
-/// Decodes the certificate at the start of `block`.
-fn decode(block: &str) -> Option<Vec<u8>> {
-    let (encoded, _) = block.split_once(END)?;
-    BASE64_STANDARD.decode(encoded.replace([' ', '\n'], "")).ok().filter(|der| is_certificate(der))
-}
-
 /// The AWS SDK panics on certificates that fail this check.
 fn is_certificate(der: &[u8]) -> bool {
     webpki::anchor_from_trusted_cert(&CertificateDer::from(der)).is_ok()
@@ -115,7 +99,9 @@ fn is_certificate(der: &[u8]) -> bool {
 
 /// Ends the error about a file without certificates.
 fn advice(bytes: &[u8], text: &str) -> &'static str {
-    if text.contains("BEGIN TRUSTED CERTIFICATE") {
+    if text.contains(BEGIN) {
+        ". Put -----BEGIN CERTIFICATE----- at the start of a line"
+    } else if text.contains("BEGIN TRUSTED CERTIFICATE") {
         ". Convert its TRUSTED CERTIFICATE with `openssl x509`"
     } else if text.contains("PRIVATE KEY") {
         ", only a private key. Use the CA's certificate instead"
@@ -141,24 +127,36 @@ mod tests {
         let pair = rcgen::generate_simple_self_signed(["ca".to_owned()]).unwrap();
         let (pem, key) = (pair.cert.pem(), pair.signing_key.serialize_pem());
         let windows = format!("\u{feff}{}", pem.replace('\n', "\r\n"));
-        let disabled = format!("# {}\n", pem.replace('\n', "\n# "));
+        let utf_16 = Vec::from_iter(windows.encode_utf16().flat_map(u16::to_le_bytes));
 
         for (saved, count) in [
             (pair.cert.der().to_vec(), 1),
             (windows.repeat(2).into_bytes(), 2),
-            (windows.encode_utf16().flat_map(u16::to_le_bytes).collect(), 1),
+            (utf_16.clone(), 1),
             (windows.encode_utf16().flat_map(u16::to_be_bytes).collect(), 1),
             (pem.trim().repeat(2).into_bytes(), 2),
-            (pem.replace('\n', " ").into_bytes(), 1),
-            (format!("subject=Zürich\n{key}{disabled}{pem}").into_bytes(), 1),
-            (format!("Keep {BEGIN} and {END}.\nStart at {BEGIN}\n{pem}").into_bytes(), 1),
-            (format!("Our CA: {pem}").into_bytes(), 1),
-            (format!("{pem}; {}", pem.replace('\n', "\n; ")).into_bytes(), 1),
-            (format!("{pem}; {pem}// {pem}").into_bytes(), 1),
-            (format!("{pem}> {}", pem.replace('\n', "\n> ")).into_bytes(), 1),
-            (format!("Copy from {BEGIN} on, for the MITM proxy:\n{pem}").into_bytes(), 1),
+            ([pem.as_bytes(), &utf_16[2..]].concat(), 2),
+            (format!("# Ours\n{pem}# Theirs\n{pem}").replace('\n', "\r").into_bytes(), 2),
+            (format!("  {}", pem.replace('\n', "\n  ")).into_bytes(), 1),
+            (format!("subject=Zürich\n{key}{pem}").into_bytes(), 1),
+            (
+                format!("Example: {BEGIN} MIIB... {END}\n- {BEGIN} starts one\n{pem}").into_bytes(),
+                1,
+            ),
         ] {
             assert_eq!(parse(&saved).unwrap().pem(), pem.repeat(count));
+        }
+    }
+
+    #[test]
+    fn text_before_its_first_line_disables_a_certificate() {
+        let pem = rcgen::generate_simple_self_signed(["ca".to_owned()]).unwrap().cert.pem();
+
+        for prefix in ["#", "; ", "// ", "> ", "-", "-- ", "<!-- ", "DISABLED ", "❌ "] {
+            let on_every_line = pem.replace('\n', &format!("\n{prefix}"));
+            let saved = format!("{prefix}{pem}{pem}{prefix}{on_every_line}");
+
+            assert_eq!(parse(saved.as_bytes()).unwrap().pem(), pem, "{prefix}");
         }
     }
 
@@ -172,6 +170,8 @@ mod tests {
             (pair.signing_key.serialize_pem(), "only a private key"),
             (pem.replace("CERTIFICATE", "PKCS7"), "openssl pkcs7"),
             (BASE64_STANDARD.encode(&pem), "base64 -d"),
+            (format!("Our CA: {pem}"), "at the start of a line"),
+            (pem.replace('\n', " "), "with its line breaks"),
             (format!("{pem}{}", &pem[..100]), "certificate 2 in ca is incomplete"),
             (format!("{BEGIN}\nAAAA\n{END}"), "certificate 1 in ca is incomplete"),
         ] {
