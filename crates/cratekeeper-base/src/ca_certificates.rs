@@ -25,7 +25,7 @@ pub enum CaFileError {
     Unreadable { file: PathBuf, error: io::Error },
     #[error("{} contains no PEM certificate{advice}", file.display())]
     NoCertificate { file: PathBuf, advice: &'static str },
-    #[error("certificate {number} in {} is incomplete or corrupt. Copy it again, with its line breaks", file.display())]
+    #[error("certificate {number} in {} is incomplete or corrupt. Copy it again, with its line breaks and without a private key", file.display())]
     Corrupt { file: PathBuf, number: usize },
 }
 
@@ -45,7 +45,7 @@ impl CaCertificates {
         // Joining files can leave byte order marks, the zeros of UTF-16, and two markers on one line.
         let text = String::from_utf8_lossy(&tidy_pem(bytes))
             .replace(['\u{feff}', '\0'], "")
-            .replace(&format!("{END}{BEGIN}"), &format!("{END}\n{BEGIN}"));
+            .replace(&format!("\n{END}{BEGIN}"), &format!("\n{END}\n{BEGIN}"));
 
         let mut certificates = Vec::new();
         for (number, der) in (1..).zip(CertificateDer::pem_slice_iter(text.as_bytes())) {
@@ -99,10 +99,10 @@ fn is_certificate(der: &[u8]) -> bool {
 
 /// Ends the error about a file without certificates.
 fn advice(bytes: &[u8], text: &str) -> &'static str {
-    if text.contains(BEGIN) {
-        ". Put -----BEGIN CERTIFICATE----- at the start of a line"
-    } else if text.contains("BEGIN TRUSTED CERTIFICATE") {
+    if text.contains("BEGIN TRUSTED CERTIFICATE") {
         ". Convert its TRUSTED CERTIFICATE with `openssl x509`"
+    } else if text.contains(BEGIN) {
+        ". A certificate is ignored if its -----BEGIN line starts with other text"
     } else if text.contains("PRIVATE KEY") {
         ", only a private key. Use the CA's certificate instead"
     } else if text.contains("BEGIN PKCS7") || matches!(bytes, [0x30, 0x80..=0x83, ..]) {
@@ -154,7 +154,8 @@ mod tests {
 
         for prefix in ["#", "; ", "// ", "> ", "-", "-- ", "<!-- ", "DISABLED ", "❌ "] {
             let on_every_line = pem.replace('\n', &format!("\n{prefix}"));
-            let saved = format!("{prefix}{pem}{pem}{prefix}{on_every_line}");
+            let joined = format!("{}{pem}", pem.trim().replace(END, &format!("{prefix}{END}")));
+            let saved = format!("{prefix}{pem}{pem}{prefix}{joined}{prefix}{on_every_line}");
 
             assert_eq!(parse(saved.as_bytes()).unwrap().pem(), pem, "{prefix}");
         }
@@ -170,7 +171,7 @@ mod tests {
             (pair.signing_key.serialize_pem(), "only a private key"),
             (pem.replace("CERTIFICATE", "PKCS7"), "openssl pkcs7"),
             (BASE64_STANDARD.encode(&pem), "base64 -d"),
-            (format!("Our CA: {pem}"), "at the start of a line"),
+            (format!("Our CA: {pem}"), "starts with other text"),
             (pem.replace('\n', " "), "with its line breaks"),
             (format!("{pem}{}", &pem[..100]), "certificate 2 in ca is incomplete"),
             (format!("{BEGIN}\nAAAA\n{END}"), "certificate 1 in ca is incomplete"),
