@@ -256,6 +256,8 @@ impl Store {
                 Some(_) => StoreError::Corrupt(Item::Object(*object)),
                 None => StoreError::Absent(Item::Object(*object)),
             };
+            // The store of the other nodes may have it.
+            self.must_be_shared(SHARED_PATIENCE).await?;
             self.count("get", outcome_of(&error));
             Err(error)
         })

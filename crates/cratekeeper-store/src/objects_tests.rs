@@ -303,6 +303,25 @@ async fn a_store_that_is_not_ours_accepts_and_deletes_no_objects() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_store_that_is_not_ours_never_reports_a_lost_object() {
+    for tested in Tested::both().await {
+        let bytes = Bytes::from_static(b"a layer");
+        let (kept, lost) =
+            (tested.upload(&bytes).await.unwrap(), tested.upload(&bytes).await.unwrap());
+        tested.store.delete_object(&lost).await.unwrap();
+
+        tested
+            .store
+            .note(StoreProblemKind::NotShared, Some("node 1 uses another store".to_owned()));
+        tested.store.check_object(&kept, 7).await.unwrap();
+        assert!(matches!(tested.store.check_object(&lost, 7).await, Err(StoreError::NotShared(_))));
+
+        tested.store.note(StoreProblemKind::NotShared, None);
+        assert!(matches!(tested.store.check_object(&lost, 7).await, Err(StoreError::Absent(_))));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_unmounted_share_never_means_a_missing_object() {
     let tested = Tested::disk().await;
     let bytes = Bytes::from_static(b"a layer");
