@@ -90,6 +90,13 @@ async fn a_node_with_a_copy_of_the_store_waits(cluster: &mut Cluster) {
     cluster.admin_at(moved).publish(&Package::new("late", "1.1.0")).await.expect_status(503);
     publish(cluster, leader, "late", "1.1.0").await;
 
+    // It serves what it has, and does not report the rest as lost.
+    cluster.admin_at(moved).download("kept", "1.0.0").await.expect_ok("a copied tarball");
+    cluster.admin_at(moved).download("late", "1.0.0").await.expect_status(503);
+    let unknown = format!("/api/v1/backup/packages/{}", "0".repeat(64));
+    cluster.admin_at(moved).get(&unknown).await.expect_status(503);
+    cluster.admin_at(leader).get(&unknown).await.expect_status(404);
+
     cluster.nodes[moved].stop().await;
     use_store(cluster, moved, &old);
     cluster.nodes[moved].start_and_wait().await;

@@ -42,7 +42,8 @@ pub trait StoreOwnership: Send + Sync {
     fn holder(&self) -> RecordFuture<Option<StoreOwner>>;
 
     /// Called while the node runs. With a reason, the node must store no tarballs until this is called again without one.
-    fn restrict(&self, reason: Option<String>);
+    /// `differs` means that the other nodes are known to use another store.
+    fn restrict(&self, reason: Option<String>, differs: bool);
 }
 
 /// Why a node cannot use its tarball store, as a message for the operator.

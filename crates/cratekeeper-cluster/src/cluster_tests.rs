@@ -170,7 +170,7 @@ impl StoreOwnership for NoStore {
         Box::pin(async { Ok(()) })
     }
 
-    fn restrict(&self, _: Option<String>) {}
+    fn restrict(&self, _: Option<String>, _: bool) {}
 }
 
 pub(crate) async fn until(mut condition: impl FnMut() -> bool) {
@@ -345,7 +345,7 @@ impl StoreOwnership for LateStore {
         self.claim(owner)
     }
 
-    fn restrict(&self, _: Option<String>) {}
+    fn restrict(&self, _: Option<String>, _: bool) {}
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,7 @@
 //! What is wrong with a tarball store, as far as this node knows. Operators see it, and nothing is stored where it would be lost.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -32,6 +32,8 @@ impl StoreProblemKind {
 pub(crate) struct Condition {
     /// The current problems, each with a message for the operator.
     troubles: watch::Sender<BTreeMap<StoreProblemKind, String>>,
+    /// The other nodes are known to use another store. `NotShared` also applies while that is only possible.
+    pub(crate) differs: AtomicBool,
     /// Free space that writes leave on a volume.
     pub(crate) reserve_bytes: AtomicU64,
 }

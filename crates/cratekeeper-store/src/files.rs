@@ -105,7 +105,7 @@ impl Store {
     ) -> Result<Option<(u64, ChunkStream)>, StoreError> {
         let find = async {
             match self.open(checksum).await {
-                Err(StoreError::Absent(_)) => Ok(None),
+                Err(StoreError::Absent(_)) => self.must_not_differ().map(|()| None),
                 opened => opened.map(Some),
             }
         };
@@ -167,10 +167,14 @@ impl Store {
         checksums: Vec<Checksum>,
     ) -> BoxFuture<'_, Result<Vec<Option<u64>>, StoreError>> {
         let sizes = async move {
-            match self {
-                Store::Disk(disk) => disk.sizes(checksums).await,
-                Store::S3(s3) => s3.sizes(checksums).await,
+            let sizes = match self {
+                Store::Disk(disk) => disk.sizes(checksums).await?,
+                Store::S3(s3) => s3.sizes(checksums).await?,
+            };
+            if sizes.contains(&None) {
+                self.must_not_differ()?;
             }
+            Ok(sizes)
         };
         Box::pin(self.call("size", Box::pin(sizes)))
     }

@@ -233,6 +233,26 @@ async fn a_store_that_is_not_shared_accepts_no_tarballs() {
 }
 
 #[tokio::test]
+async fn a_store_that_differs_reports_no_tarball_as_missing() {
+    let (directory, store) = new_store().await;
+    put(&directory, &store, b"before").await;
+    let later = Checksum::of(b"later");
+
+    store.restrict(Some("not compared yet".to_owned()), false);
+    assert!(!store.contains(&later).await.unwrap());
+
+    store.restrict(Some("node 1 uses another store".to_owned()), true);
+    assert!(store.contains(&Checksum::of(b"before")).await.unwrap());
+    for refused in [
+        store.contains(&later).await.map(drop),
+        store.read(&later).await.map(drop),
+        store.read_if_present(&later).await.map(drop),
+    ] {
+        assert!(matches!(refused, Err(StoreError::NotShared(_))));
+    }
+}
+
+#[tokio::test]
 async fn uploads_wait_until_the_store_is_compared() {
     let (directory, store) = new_store().await;
     put(&directory, &store, b"before").await;

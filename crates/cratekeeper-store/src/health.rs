@@ -1,5 +1,6 @@
 //! Finds out whether the store is reachable and accepts writes, and reports its problems.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -114,6 +115,21 @@ impl Store {
     /// Returns all known problems, as a text for operators.
     pub fn troubles(&self) -> Option<String> {
         self.condition().describe()
+    }
+
+    /// With a reason, this node stores nothing. If its store also `differs` from that of the other nodes, it reports no file as missing.
+    pub fn restrict(&self, reason: Option<String>, differs: bool) {
+        self.condition().differs.store(differs, Ordering::Relaxed);
+        self.note(StoreProblemKind::NotShared, reason);
+    }
+
+    /// Call this before reporting a file as missing, because the store of the other nodes may have it.
+    pub(crate) fn must_not_differ(&self) -> Result<(), StoreError> {
+        if !self.condition().differs.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        let why = self.condition().get(StoreProblemKind::NotShared);
+        why.map_or(Ok(()), |why| Err(StoreError::NotShared(why)))
     }
 
     pub(crate) async fn must_be_shared(&self, patience: Duration) -> Result<(), StoreError> {

@@ -235,10 +235,14 @@ impl Store {
         object: &'a ObjectId,
     ) -> BoxFuture<'a, Result<Option<u64>, StoreError>> {
         let size = async move {
-            match self {
-                Store::Disk(disk) => disk.object_bytes(object).await,
-                Store::S3(s3) => s3.object_bytes(object).await,
+            let bytes = match self {
+                Store::Disk(disk) => disk.object_bytes(object).await?,
+                Store::S3(s3) => s3.object_bytes(object).await?,
+            };
+            if bytes.is_none() {
+                self.must_not_differ()?;
             }
+            Ok(bytes)
         };
         Box::pin(self.call("size", Box::pin(size)))
     }
@@ -256,7 +260,7 @@ impl Store {
                 Some(_) => StoreError::Corrupt(Item::Object(*object)),
                 None => StoreError::Absent(Item::Object(*object)),
             };
-            // The store of the other nodes may have it.
+            // A push cannot continue before the stores are compared, so a loss is not certain until then either.
             self.must_be_shared(SHARED_PATIENCE).await?;
             self.count("get", outcome_of(&error));
             Err(error)

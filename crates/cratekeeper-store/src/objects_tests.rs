@@ -316,7 +316,13 @@ async fn a_store_that_is_not_ours_never_reports_a_lost_object() {
         tested.store.check_object(&kept, 7).await.unwrap();
         assert!(matches!(tested.store.check_object(&lost, 7).await, Err(StoreError::NotShared(_))));
 
-        tested.store.note(StoreProblemKind::NotShared, None);
+        assert_eq!(tested.store.object_bytes(&lost).await.unwrap(), None);
+
+        tested.store.restrict(Some("node 1 uses another store".to_owned()), true);
+        assert!(matches!(tested.store.object_bytes(&lost).await, Err(StoreError::NotShared(_))));
+        assert!(matches!(tested.read(&lost, &bytes).await, Err(StoreError::NotShared(_))));
+
+        tested.store.restrict(None, false);
         assert!(matches!(tested.store.check_object(&lost, 7).await, Err(StoreError::Absent(_))));
     }
 }

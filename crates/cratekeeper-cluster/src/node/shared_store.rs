@@ -158,7 +158,8 @@ impl Node {
     pub(crate) fn use_store(&self, state: StoreUse) {
         let before = self.health.note_store(state.clone());
         let problem = state.problem();
-        self.options.tarball_store.restrict(problem.clone());
+        let differs = matches!(state, StoreUse::Different { .. });
+        self.options.tarball_store.restrict(problem.clone(), differs);
         if before == state {
             return;
         }

@@ -9,9 +9,7 @@ use cratekeeper_cluster::{
     CheckFuture, Cluster, HistoryHead, RecordFuture, Records, StoreCheck, StoreOwner,
     StoreOwnership, StoreProblem,
 };
-use cratekeeper_store::{
-    REFILL_ADVICE, RecordStore, RecordStoreError, Store, StoreError, StoreProblemKind,
-};
+use cratekeeper_store::{REFILL_ADVICE, RecordStore, RecordStoreError, Store, StoreError};
 
 use super::in_use::must_be_unused;
 use super::refill_claim::{provisional_history, provisional_problem};
@@ -134,8 +132,8 @@ impl StoreOwnership for TarballStore {
     }
 
     /// For a running node: forbids uploads while the other nodes use another store.
-    fn restrict(&self, reason: Option<String>) {
-        self.0.note(StoreProblemKind::NotShared, reason);
+    fn restrict(&self, reason: Option<String>, differs: bool) {
+        self.0.restrict(reason, differs);
     }
 }
 
