@@ -5,9 +5,13 @@ use std::path::Path;
 use std::process::Command;
 
 use cratekeeper_tests::lab::bridge;
-use cratekeeper_tests::{BEFORE_FALLBACK, Cluster, Package, Setup, wait_until, wait_until_within};
+use cratekeeper_tests::{
+    BEFORE_FALLBACK, Cluster, NpmPackage, NpmUpstream, Package, Setup, Upstream,
+    mirrored_crate_path, mirrored_index_path, mirroring_npm, wait_until, wait_until_within,
+};
 use serde_json::{Value, json};
 
+use crate::closed_registries::offline;
 use crate::operator_mistakes::{copy, kill_all, publish, refuses, versions, wait_reason};
 
 const NODES: usize = 3;
@@ -176,6 +180,37 @@ async fn a_new_leader_steps_aside(cluster: &mut Cluster, place: usize) {
         publish(cluster, other, "kept", &format!("2.{other}.0")).await;
     }
     wait_until("another leader", async || cluster.leader().await != place).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn offline_mirrors_hide_nothing_on_a_node_with_another_store() {
+    let (crates, npm) = (Upstream::start().await, NpmUpstream::start().await);
+    crates.add(&Package::new("late", "1.0.0"));
+    npm.add(&NpmPackage::new("late", "1.0.0"));
+    let setup = mirroring_npm(NODES, &npm).set("upstream.crates-io", crates.settings());
+    let mut cluster = setup.start().await;
+    let [old, new] = ["tarballs", "moved"].map(|name| cluster.scratch.path().join(name));
+    copy(&old, &new);
+    let leader = cluster.leader().await;
+    let paths =
+        [mirrored_index_path("late"), mirrored_crate_path("late", "1.0.0"), "/npm/late".to_owned()];
+    for path in &paths {
+        cluster.admin_at(leader).get(path).await.expect_ok(path);
+    }
+
+    let moved = (leader + 1) % NODES;
+    cluster.nodes[moved].stop().await;
+    use_store(&mut cluster, moved, &new);
+    cluster.nodes[moved].set("upstream.crates-io", offline(crates.settings()));
+    cluster.nodes[moved].set("upstream.npm", offline(npm.settings()));
+    cluster.nodes[moved].start();
+    wait_reason(&cluster, moved, &["uses different blob storage than node"]).await;
+
+    for path in &paths {
+        let answer = cluster.admin_at(moved).get(path).await;
+        assert_eq!(answer.status, 503, "{path}");
+        assert!(answer.text().contains("the registry's blob storage"), "{}", answer.text());
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -237,7 +237,9 @@ impl Copies {
         let Origin::Store(store) = &self.from else {
             return false;
         };
-        store.check().await.is_ok() && !matches!(is_intact(store, needed).await, Ok(true))
+        store.must_not_differ().is_ok()
+            && store.check().await.is_ok()
+            && !matches!(is_intact(store, needed).await, Ok(true))
     }
 
     async fn copy_tarball(&self, checksum: Checksum) -> Result<u64, Failed> {

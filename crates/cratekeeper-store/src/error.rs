@@ -22,7 +22,7 @@ pub enum StoreError {
     /// The store is unreachable or rejected the call. A retry may succeed.
     #[error("the blob storage is not available")]
     Unavailable(#[source] Box<dyn Error + Send + Sync>),
-    /// This node must not store anything here at the moment, for this reason.
+    /// This node must not store anything here at the moment, or cannot tell whether a file is missing, for this reason.
     #[error("{0}")]
     NotShared(String),
     /// The file would use up the reserve of a volume. Smaller files may fit.

@@ -134,7 +134,10 @@ impl Store {
         Box::pin(async move {
             let file = async {
                 match self {
-                    Store::Disk(disk) => disk.file(checksum).await,
+                    Store::Disk(disk) => match disk.file(checksum).await? {
+                        None => self.must_not_differ().map(|()| None),
+                        path => Ok(path),
+                    },
                     Store::S3(_) => Ok(None),
                 }
             };

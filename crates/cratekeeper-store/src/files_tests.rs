@@ -246,6 +246,7 @@ async fn a_store_that_differs_reports_no_tarball_as_missing() {
     for refused in [
         store.contains(&later).await.map(drop),
         store.read(&later).await.map(drop),
+        store.file(&later).await.map(drop),
         store.read_if_present(&later).await.map(drop),
     ] {
         assert!(matches!(refused, Err(StoreError::NotShared(_))));

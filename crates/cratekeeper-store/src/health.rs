@@ -124,7 +124,7 @@ impl Store {
     }
 
     /// Call this before reporting a file as missing, because the store of the other nodes may have it.
-    pub(crate) fn must_not_differ(&self) -> Result<(), StoreError> {
+    pub fn must_not_differ(&self) -> Result<(), StoreError> {
         if !self.condition().differs.load(Ordering::Relaxed) {
             return Ok(());
         }

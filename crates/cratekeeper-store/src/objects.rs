@@ -260,7 +260,7 @@ impl Store {
                 Some(_) => StoreError::Corrupt(Item::Object(*object)),
                 None => StoreError::Absent(Item::Object(*object)),
             };
-            // A push cannot continue before the stores are compared, so a loss is not certain until then either.
+            // A loss is not certain before the stores are compared, and no upload could repair it until then.
             self.must_be_shared(SHARED_PATIENCE).await?;
             self.count("get", outcome_of(&error));
             Err(error)

@@ -211,7 +211,12 @@ impl PublicMirror {
     ) -> Result<ChangingFile, MirrorFailure> {
         let path = id.name();
         let (record, origin) = if self.upstream.is_offline() {
-            let absent = MirrorFailure::offline_public(FailureKind::Missing, path, &self.name);
+            let absent = MirrorFailure::offline_public(
+                FailureKind::Missing,
+                path,
+                &self.name,
+                &self.prober.store,
+            );
             (self.changing.last(path).await?.ok_or(absent)?, Origin::Cache)
         } else {
             let failure = match self.wait_for_upstream(id).await {

@@ -255,7 +255,12 @@ impl Documents {
     async fn check_first(&self, id: &PublicId, question: Question) -> CheckResult {
         if self.0.checker.upstream.is_offline() {
             let (what, upstream) = (id.name(), id.upstream());
-            return Err(MirrorFailure::offline_public(FailureKind::Missing, what, upstream));
+            return Err(MirrorFailure::offline_public(
+                FailureKind::Missing,
+                what,
+                upstream,
+                self.0.checker.records.store(),
+            ));
         }
         if self.was_answered(id, question, MISSING_FOR) {
             return Err(missing(id));

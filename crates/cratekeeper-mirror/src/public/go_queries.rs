@@ -80,7 +80,9 @@ impl PublicMirror {
         let what = format!("{}@{}", id.name(), query.trim_start_matches('@'));
         if self.upstream.is_offline() {
             let kind = FailureKind::Missing;
-            return noted.ok_or_else(|| MirrorFailure::offline_public(kind, &what, &self.name));
+            return noted.ok_or_else(|| {
+                MirrorFailure::offline_public(kind, &what, &self.name, &self.prober.store)
+            });
         }
 
         let was_absent = self.documents.was_absent(id, &format!("{query}.info"));

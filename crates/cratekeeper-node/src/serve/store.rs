@@ -131,7 +131,6 @@ impl StoreOwnership for TarballStore {
         })
     }
 
-    /// For a running node: forbids uploads while the other nodes use another store.
     fn restrict(&self, reason: Option<String>, differs: bool) {
         self.0.restrict(reason, differs);
     }

@@ -71,7 +71,12 @@ fn missing(mirror: &PublicMirror, module: &str, part: &Part) -> MirrorFailure {
         }
     };
     if mirror.upstream.is_offline() {
-        MirrorFailure::offline_public(FailureKind::Missing, &what, &mirror.name)
+        MirrorFailure::offline_public(
+            FailureKind::Missing,
+            &what,
+            &mirror.name,
+            &mirror.prober.store,
+        )
     } else {
         MirrorFailure::missing(&what, &mirror.name)
     }

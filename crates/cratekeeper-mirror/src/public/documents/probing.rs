@@ -92,7 +92,12 @@ impl Documents {
         }
         if self.0.checker.upstream.is_offline() {
             let kind = FailureKind::Missing;
-            return Err(MirrorFailure::offline_public(kind, &name, upstream));
+            return Err(MirrorFailure::offline_public(
+                kind,
+                &name,
+                upstream,
+                self.0.checker.records.store(),
+            ));
         }
 
         let join = || self.join_probe(id, file);

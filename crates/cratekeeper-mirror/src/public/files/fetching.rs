@@ -199,7 +199,12 @@ impl PublicMirror {
         let why = match wanted.lack {
             CacheMiss::NoObject if is_offline => {
                 let kind = FailureKind::Denied;
-                return Err(MirrorFailure::offline_public(kind, name, &self.name));
+                return Err(MirrorFailure::offline_public(
+                    kind,
+                    name,
+                    &self.name,
+                    &self.prober.store,
+                ));
             }
             _ if is_offline => "its stored copy cannot be read, and this mirror is offline",
             _ => return Ok(()),

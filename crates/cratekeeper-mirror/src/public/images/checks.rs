@@ -200,8 +200,10 @@ impl PublicMirror {
         }
         let what = question.in_words(id);
         if self.upstream.is_offline() {
-            let kind = FailureKind::Missing;
-            return Err(MirrorFailure::offline(kind, &what, &self.name));
+            let absent = MirrorFailure::offline(FailureKind::Missing, &what, &self.name);
+            return Err(
+                MirrorFailure::other_store(&what, &self.name, &self.prober.store).unwrap_or(absent)
+            );
         }
         match known {
             Some(_) => must_be_public(&self.prober.cluster, id)?,

@@ -76,7 +76,12 @@ async fn built_at_ms(
     let stated_ms = match cache.get(&digest) {
         Some(known) => known,
         None => match Box::pin(read(app, image, digest)).await {
-            Err(error) if matches!(error.downcast_ref(), Some(StoreError::Unavailable(_))) => {
+            Err(error)
+                if matches!(
+                    error.downcast_ref(),
+                    Some(StoreError::Unavailable(_) | StoreError::NotShared(_))
+                ) =>
+            {
                 return Err(error).context(format!("cannot read {digest} of the image `{image}`"));
             }
             // One lost or odd image must not stop retention.
