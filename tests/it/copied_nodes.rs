@@ -98,7 +98,13 @@ async fn a_node_with_a_copy_of_the_store_waits(cluster: &mut Cluster) {
     cluster.admin_at(moved).download("kept", "1.0.0").await.expect_ok("a copied tarball");
     cluster.admin_at(moved).download("late", "1.0.0").await.expect_status(503);
     let unknown = format!("/api/v1/backup/packages/{}", "0".repeat(64));
-    cluster.admin_at(moved).get(&unknown).await.expect_status(503);
+    for path in [
+        &unknown,
+        "/api/v1/backup/metadata",
+        "/api/v1/backup/metadata/file?name=downloads/last-uses",
+    ] {
+        cluster.admin_at(moved).get(path).await.expect_status(503);
+    }
     cluster.admin_at(leader).get(&unknown).await.expect_status(404);
 
     cluster.nodes[moved].stop().await;
@@ -186,14 +192,20 @@ async fn a_new_leader_steps_aside(cluster: &mut Cluster, place: usize) {
 async fn offline_mirrors_hide_nothing_on_a_node_with_another_store() {
     let (crates, npm) = (Upstream::start().await, NpmUpstream::start().await);
     crates.add(&Package::new("late", "1.0.0"));
+    npm.add(&NpmPackage::new("early", "1.0.0"));
     npm.add(&NpmPackage::new("late", "1.0.0"));
     let setup = mirroring_npm(NODES, &npm).set("upstream.crates-io", crates.settings());
     let mut cluster = setup.start().await;
     let [old, new] = ["tarballs", "moved"].map(|name| cluster.scratch.path().join(name));
-    copy(&old, &new);
     let leader = cluster.leader().await;
-    let paths =
-        [mirrored_index_path("late"), mirrored_crate_path("late", "1.0.0"), "/npm/late".to_owned()];
+    cluster.admin_at(leader).get("/npm/early").await.expect_ok("a list that is in the copy");
+    copy(&old, &new);
+    let paths = [
+        mirrored_index_path("late"),
+        mirrored_crate_path("late", "1.0.0"),
+        "/npm/late".to_owned(),
+        "/npm/early".to_owned(),
+    ];
     for path in &paths {
         cluster.admin_at(leader).get(path).await.expect_ok(path);
     }

@@ -38,11 +38,20 @@ pub fn is_metadata_name(name: &str) -> bool {
     parts.all(|part| !part.is_empty() && !part.starts_with('.') && !part.contains('\0'))
 }
 
+/// The records of a store that the other nodes do not use would replace newer ones in the backup.
+pub(crate) fn must_have_current_records(store: &Store) -> Result<(), RecordStoreError> {
+    store.must_not_differ().map_err(|error| RecordStoreError::Unavailable {
+        place: store.describe(),
+        cause: error.into(),
+    })
+}
+
 /// Returns the next files of a store after this name.
 pub async fn list_metadata(
     store: &Store,
     after: &str,
 ) -> Result<Vec<MetadataFile>, RecordStoreError> {
+    must_have_current_records(store)?;
     let page = store.public_records().list(after).await?;
     let files = page.into_iter().map(|entry| MetadataFile {
         name: entry.name,

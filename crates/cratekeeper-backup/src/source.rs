@@ -12,7 +12,7 @@ use cratekeeper_mirror::public::changing::for_backup;
 use cratekeeper_store::{RecordStoreError, Store};
 use tokio::sync::mpsc;
 
-use crate::metadata::{is_changing, list_metadata};
+use crate::metadata::{is_changing, list_metadata, must_have_current_records};
 use crate::tarballs::{Removals, check, check_events};
 
 /// Size of a batch. At most `BATCHES_WAITING` batches wait to be stored.
@@ -128,6 +128,7 @@ impl Source {
 
 /// Returns a record about public packages, or the last uses.
 pub async fn read_record(store: &Store, name: &str) -> Result<Option<Bytes>, RecordStoreError> {
+    must_have_current_records(store)?;
     if name == LAST_USES_PATH {
         return store.download_records().content(LAST_USES).await;
     }

@@ -183,6 +183,14 @@ impl Documents {
     ) -> BoxFuture<'a, Result<(Arc<Document>, Origin), MirrorFailure>> {
         Box::pin(async move {
             let found = self.public_record(id, seen.unwrap_or(0)).await?;
+            let checker = &self.0.checker;
+            if checker.upstream.is_offline()
+                && let Some(failure) =
+                    MirrorFailure::other_store(id.name(), id.upstream(), checker.records.store())
+            {
+                return Err(failure);
+            }
+
             let known = match (self.with_past_sights(id, found).await, need) {
                 (found, _) if id.format() == Format::Image => {
                     let record = found.ok_or_else(|| missing(id))?;
