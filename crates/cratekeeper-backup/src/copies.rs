@@ -359,6 +359,8 @@ pub(crate) async fn is_intact(store: &Store, needed: &NeededTarball) -> Result<b
 mod tests {
     use std::path::Path;
 
+    use cratekeeper_store::Restriction;
+
     use super::*;
 
     /// Creates a store with these tarballs.
@@ -402,6 +404,19 @@ mod tests {
         assert_eq!(lacking, expected);
         let again = copies.copy(needed[..2].to_vec()).await;
         assert_eq!(again.expect("they are there").packages, 0);
+    }
+
+    #[tokio::test]
+    async fn a_store_that_differs_reports_no_package_as_lost() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let from = store(&directory.path().join("from"), &[]).await;
+        let to = store(&directory.path().join("to"), &[]).await;
+        from.restrict(Some(Restriction::Different("node 1 uses another store".to_owned())));
+
+        let needed = vec![NeededTarball::by_crate("a", b"only in the other store")];
+        let refused = copies(&from, &to, 0).await.copy(needed).await.expect_err("a failure");
+        let reason = format!("{refused:#}");
+        assert!(reason.contains("node 1 uses another store"), "{reason}");
     }
 
     #[tokio::test]

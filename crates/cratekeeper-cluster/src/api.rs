@@ -1,5 +1,6 @@
 //! Types for the callers of [`Cluster`](crate::Cluster): options, requests, results and errors.
 
+mod store_use;
 mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +22,7 @@ use tokio::sync::OnceCell;
 
 use cratekeeper_base::{TASK_PANICKED, with_causes};
 
+pub use store_use::StoreUse;
 pub use usage::{ByteHistory, MirrorUsage, MirroredTarball, PackageUsage, StoreUsage};
 
 pub type CheckFuture<'a> = BoxFuture<'a, Result<(), StoreProblem>>;
@@ -41,9 +43,8 @@ pub trait StoreOwnership: Send + Sync {
     /// Called while no leader confirms the node. Returns who has claimed the store, or fails within seconds.
     fn holder(&self) -> RecordFuture<Option<StoreOwner>>;
 
-    /// Called while the node runs. With a reason, the node must store no tarballs until this is called again without one.
-    /// `differs` means that the other nodes are known to use another store.
-    fn restrict(&self, reason: Option<String>, differs: bool);
+    /// Called while the node runs. The node must store no tarballs until this is called with [`StoreUse::Shared`].
+    fn restrict(&self, state: &StoreUse);
 }
 
 /// Why a node cannot use its tarball store, as a message for the operator.

@@ -24,7 +24,7 @@ use crate::store::{Database, Family, StagedWrites};
 use crate::{
     CheckFuture, Cluster, ExecuteError, MembershipError, NodeOptions, PeerTls, RaftOptions,
     ReadError, RecordFuture, Request, Start, StartError, StoreOwner, StoreOwnership, StoreProblem,
-    UpstreamFile, rebuild,
+    StoreUse, UpstreamFile, rebuild,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -170,7 +170,7 @@ impl StoreOwnership for NoStore {
         Box::pin(async { Ok(()) })
     }
 
-    fn restrict(&self, _: Option<String>, _: bool) {}
+    fn restrict(&self, _: &StoreUse) {}
 }
 
 pub(crate) async fn until(mut condition: impl FnMut() -> bool) {
@@ -345,7 +345,7 @@ impl StoreOwnership for LateStore {
         self.claim(owner)
     }
 
-    fn restrict(&self, _: Option<String>, _: bool) {}
+    fn restrict(&self, _: &StoreUse) {}
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,17 +1,16 @@
 //! What is wrong with a tarball store, as far as this node knows. Operators see it, and nothing is stored where it would be lost.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 /// A kind of problem. Each is reported and resolved separately.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StoreProblemKind {
-    /// The other nodes use another store, so they would not find what this node stores.
-    NotShared,
     /// The last write failed.
     NotWritable,
     /// Another cluster has claimed the store.
@@ -22,18 +21,20 @@ pub enum StoreProblemKind {
     Unsupported,
 }
 
-impl StoreProblemKind {
-    fn prevents_writes(self) -> bool {
-        matches!(self, StoreProblemKind::NotShared | StoreProblemKind::NotWritable)
-    }
+/// Why this node must store nothing. Each reason has a message for the operator.
+#[derive(Debug)]
+pub enum Restriction {
+    /// It is not known yet whether the other nodes use this store.
+    NotCompared(String),
+    /// The other nodes use another store, which may have what this one lacks.
+    Different(String),
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Condition {
-    /// The current problems, each with a message for the operator.
-    troubles: watch::Sender<BTreeMap<StoreProblemKind, String>>,
-    /// The other nodes are known to use another store. `NotShared` also applies while that is only possible.
-    pub(crate) differs: AtomicBool,
+    pub(crate) restriction: watch::Sender<Option<Restriction>>,
+    /// The other problems, each with a message for the operator.
+    troubles: Mutex<BTreeMap<StoreProblemKind, String>>,
     /// Free space that writes leave on a volume.
     pub(crate) reserve_bytes: AtomicU64,
 }
@@ -41,44 +42,41 @@ pub(crate) struct Condition {
 impl Condition {
     /// Replaces the problem of this kind. `None` resolves it. Returns whether anything has changed.
     pub(crate) fn note(&self, trouble: StoreProblemKind, message: Option<String>) -> bool {
-        self.troubles.send_if_modified(|troubles| {
-            let before = match &message {
-                Some(message) => troubles.insert(trouble, message.clone()),
-                None => troubles.remove(&trouble),
-            };
-            before != message
-        })
+        let mut troubles = self.troubles.lock();
+        let before = match &message {
+            Some(message) => troubles.insert(trouble, message.clone()),
+            None => troubles.remove(&trouble),
+        };
+        before != message
     }
 
     pub(crate) fn get(&self, trouble: StoreProblemKind) -> Option<String> {
-        self.troubles.borrow().get(&trouble).cloned()
+        self.troubles.lock().get(&trouble).cloned()
     }
 
-    /// Waits until the problem of this kind is resolved. After `patience`, returns its message.
-    pub(crate) async fn wait_resolved(
-        &self,
-        trouble: StoreProblemKind,
-        patience: Duration,
-    ) -> Result<(), String> {
-        let mut troubles = self.troubles.subscribe();
-        let resolved = async {
-            drop(troubles.wait_for(|it| !it.contains_key(&trouble)).await);
-        };
-        let _in_time = timeout(patience, resolved).await;
-        self.get(trouble).map_or(Ok(()), Err)
+    fn why_restricted(&self) -> Option<String> {
+        let restriction = self.restriction.borrow();
+        let (Restriction::NotCompared(why) | Restriction::Different(why)) = restriction.as_ref()?;
+        Some(why.clone())
+    }
+
+    /// Waits until there is no restriction. After `patience`, returns its message.
+    pub(crate) async fn wait_unrestricted(&self, patience: Duration) -> Result<(), String> {
+        let mut restriction = self.restriction.subscribe();
+        let lifted = async { drop(restriction.wait_for(Option::is_none).await) };
+        let _in_time = timeout(patience, lifted).await;
+        self.why_restricted().map_or(Ok(()), Err)
     }
 
     /// Returns the first problem because of which uploads fail.
     pub(crate) fn prevents_writes(&self) -> Option<String> {
-        let troubles = self.troubles.borrow();
-        let mut preventing = troubles.iter().filter(|(it, _)| it.prevents_writes());
-        preventing.next().map(|(_, message)| message.clone())
+        self.why_restricted().or_else(|| self.get(StoreProblemKind::NotWritable))
     }
 
     /// Returns all problems in one text.
     pub(crate) fn describe(&self) -> Option<String> {
-        let troubles = self.troubles.borrow();
-        let messages: Vec<&str> = troubles.values().map(String::as_str).collect();
+        let mut messages = Vec::from_iter(self.why_restricted());
+        messages.extend(self.troubles.lock().values().cloned());
         (!messages.is_empty()).then(|| messages.join("; "))
     }
 }

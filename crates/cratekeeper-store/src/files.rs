@@ -105,7 +105,7 @@ impl Store {
     ) -> Result<Option<(u64, ChunkStream)>, StoreError> {
         let find = async {
             match self.open(checksum).await {
-                Err(StoreError::Absent(_)) => self.must_not_differ().map(|()| None),
+                Err(StoreError::Absent(_)) => self.conclusive(None),
                 opened => opened.map(Some),
             }
         };
@@ -134,10 +134,7 @@ impl Store {
         Box::pin(async move {
             let file = async {
                 match self {
-                    Store::Disk(disk) => match disk.file(checksum).await? {
-                        None => self.must_not_differ().map(|()| None),
-                        path => Ok(path),
-                    },
+                    Store::Disk(disk) => self.conclusive(disk.file(checksum).await?),
                     Store::S3(_) => Ok(None),
                 }
             };
@@ -174,10 +171,7 @@ impl Store {
                 Store::Disk(disk) => disk.sizes(checksums).await?,
                 Store::S3(s3) => s3.sizes(checksums).await?,
             };
-            if sizes.contains(&None) {
-                self.must_not_differ()?;
-            }
-            Ok(sizes)
+            sizes.into_iter().map(|size| self.conclusive(size)).collect()
         };
         Box::pin(self.call("size", Box::pin(sizes)))
     }

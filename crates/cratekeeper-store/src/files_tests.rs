@@ -20,7 +20,7 @@ use crate::disk::reading::TURN_BYTES;
 use crate::layout::CLAIM;
 use crate::leftovers::{LEFTOVER_AGE, UNFINISHED};
 use crate::verified::CHUNK_BYTES;
-use crate::{Download, MemoryUse, Source, Store, StoreError, StoreProblemKind};
+use crate::{Download, MemoryUse, Restriction, Source, Store, StoreError};
 
 async fn new_store() -> (TempDir, Store) {
     let directory = TempDir::new().unwrap();
@@ -226,7 +226,7 @@ async fn a_store_that_is_not_shared_accepts_no_tarballs() {
     let (directory, store) = new_store().await;
     put(&directory, &store, b"before").await;
     let why = "node 1 uses another store".to_owned();
-    assert!(store.note(StoreProblemKind::NotShared, Some(why.clone())));
+    store.restrict(Some(Restriction::Different(why.clone())));
     let refused = store.must_be_shared(Duration::ZERO).await;
     assert!(matches!(refused, Err(StoreError::NotShared(it)) if it == why));
     assert_eq!(store.why_not_writable(), Some(why));
@@ -238,10 +238,10 @@ async fn a_store_that_differs_reports_no_tarball_as_missing() {
     put(&directory, &store, b"before").await;
     let later = Checksum::of(b"later");
 
-    store.restrict(Some("not compared yet".to_owned()), false);
+    store.restrict(Some(Restriction::NotCompared("just started".to_owned())));
     assert!(!store.contains(&later).await.unwrap());
 
-    store.restrict(Some("node 1 uses another store".to_owned()), true);
+    store.restrict(Some(Restriction::Different("node 1 uses another store".to_owned())));
     assert!(store.contains(&Checksum::of(b"before")).await.unwrap());
     for refused in [
         store.contains(&later).await.map(drop),
@@ -257,12 +257,12 @@ async fn a_store_that_differs_reports_no_tarball_as_missing() {
 async fn uploads_wait_until_the_store_is_compared() {
     let (directory, store) = new_store().await;
     put(&directory, &store, b"before").await;
-    store.note(StoreProblemKind::NotShared, Some("not compared yet".to_owned()));
+    store.restrict(Some(Restriction::NotCompared("just started".to_owned())));
     let file = upload(&directory, b"early");
     let checksum = Checksum::of(b"early");
     let mut early = pin!(store.put(&checksum, &file, 5));
     assert!(poll!(early.as_mut()).is_pending());
-    store.note(StoreProblemKind::NotShared, None);
+    store.restrict(None);
     early.await.unwrap();
     assert_eq!(store.troubles(), None);
 }
@@ -271,7 +271,7 @@ async fn uploads_wait_until_the_store_is_compared() {
 async fn a_restore_uses_a_store_that_was_not_compared() {
     let (directory, store) = new_store().await;
     put(&directory, &store, b"before").await;
-    store.note(StoreProblemKind::NotShared, Some("not compared yet".to_owned()));
+    store.restrict(Some(Restriction::NotCompared("just started".to_owned())));
     let checksum = put(&directory, &store.for_restore(), b"restored").await;
     assert_eq!(read(&store, &checksum).await.unwrap(), b"restored");
     assert!(store.why_not_writable().is_some());

@@ -1,6 +1,5 @@
 //! Finds out whether the store is reachable and accepts writes, and reports its problems.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -8,7 +7,7 @@ use cratekeeper_base::with_causes;
 use futures::future::BoxFuture;
 use tokio::time::timeout;
 
-use crate::condition::StoreProblemKind;
+use crate::condition::{Restriction, StoreProblemKind};
 use crate::error::StoreError;
 use crate::store::Store;
 
@@ -117,24 +116,29 @@ impl Store {
         self.condition().describe()
     }
 
-    /// With a reason, this node stores nothing. If its store also `differs` from that of the other nodes, it reports no file as missing.
-    pub fn restrict(&self, reason: Option<String>, differs: bool) {
-        self.condition().differs.store(differs, Ordering::Relaxed);
-        self.note(StoreProblemKind::NotShared, reason);
+    /// Replaces the restriction. `None` lifts it.
+    pub fn restrict(&self, restriction: Option<Restriction>) {
+        self.condition().restriction.send_replace(restriction);
     }
 
-    /// Call this before reporting a file as missing, because the store of the other nodes may have it.
+    /// Fails if the other nodes are known to use another store. Theirs may have more files and newer records.
     pub fn must_not_differ(&self) -> Result<(), StoreError> {
-        if !self.condition().differs.load(Ordering::Relaxed) {
-            return Ok(());
+        match &*self.condition().restriction.borrow() {
+            Some(Restriction::Different(why)) => Err(StoreError::NotShared(why.clone())),
+            Some(Restriction::NotCompared(_)) | None => Ok(()),
         }
-        let why = self.condition().get(StoreProblemKind::NotShared);
-        why.map_or(Ok(()), |why| Err(StoreError::NotShared(why)))
+    }
+
+    /// Returns the result of a lookup, but fails instead of reporting a file as missing that the other nodes may have.
+    pub(crate) fn conclusive<T>(&self, found: Option<T>) -> Result<Option<T>, StoreError> {
+        if found.is_none() {
+            self.must_not_differ()?;
+        }
+        Ok(found)
     }
 
     pub(crate) async fn must_be_shared(&self, patience: Duration) -> Result<(), StoreError> {
-        let shared = self.condition().wait_resolved(StoreProblemKind::NotShared, patience);
-        shared.await.map_err(StoreError::NotShared)
+        self.condition().wait_unrestricted(patience).await.map_err(StoreError::NotShared)
     }
 
     /// Remembers whether the store accepts writes.

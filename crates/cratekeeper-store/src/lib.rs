@@ -50,7 +50,7 @@ mod verified;
 pub use bucket::options::{Encryption, S3Options, SettingSource};
 pub use cache::{CrateCounts, DiskCache, WantedCrate};
 pub use claim::REFILL_ADVICE;
-pub use condition::StoreProblemKind;
+pub use condition::{Restriction, StoreProblemKind};
 pub use entry::{Entry, ListedEntry, Stamp};
 pub use error::{Item, StoreError};
 pub use files::Download;

@@ -235,14 +235,10 @@ impl Store {
         object: &'a ObjectId,
     ) -> BoxFuture<'a, Result<Option<u64>, StoreError>> {
         let size = async move {
-            let bytes = match self {
+            self.conclusive(match self {
                 Store::Disk(disk) => disk.object_bytes(object).await?,
                 Store::S3(s3) => s3.object_bytes(object).await?,
-            };
-            if bytes.is_none() {
-                self.must_not_differ()?;
-            }
-            Ok(bytes)
+            })
         };
         Box::pin(self.call("size", Box::pin(size)))
     }

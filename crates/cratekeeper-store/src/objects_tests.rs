@@ -18,7 +18,7 @@ use tempfile::TempDir;
 use crate::faulty_s3::{Call, Fault, FaultyS3};
 use crate::layout::{LISTED_MAX, name_of};
 use crate::s3::parts::PART_BYTES;
-use crate::{Item, Store, StoreError, StoreProblemKind};
+use crate::{Item, Restriction, Store, StoreError, StoreProblemKind};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -285,7 +285,7 @@ async fn a_store_that_is_not_ours_accepts_and_deletes_no_objects() {
         let mut writer = tested.store.write_object(&tested.uploads()).await.unwrap();
         writer.write(bytes.clone()).await.unwrap();
         let why = "node 1 uses another store".to_owned();
-        tested.store.note(StoreProblemKind::NotShared, Some(why));
+        tested.store.restrict(Some(Restriction::Different(why)));
         for refused in [
             writer.finish(None).await.map(drop),
             tested.upload(&bytes).await.map(drop),
@@ -310,19 +310,16 @@ async fn a_store_that_is_not_ours_never_reports_a_lost_object() {
             (tested.upload(&bytes).await.unwrap(), tested.upload(&bytes).await.unwrap());
         tested.store.delete_object(&lost).await.unwrap();
 
-        tested
-            .store
-            .note(StoreProblemKind::NotShared, Some("node 1 uses another store".to_owned()));
+        tested.store.restrict(Some(Restriction::NotCompared("just started".to_owned())));
         tested.store.check_object(&kept, 7).await.unwrap();
         assert!(matches!(tested.store.check_object(&lost, 7).await, Err(StoreError::NotShared(_))));
-
         assert_eq!(tested.store.object_bytes(&lost).await.unwrap(), None);
 
-        tested.store.restrict(Some("node 1 uses another store".to_owned()), true);
+        tested.store.restrict(Some(Restriction::Different("node 1 uses another store".to_owned())));
         assert!(matches!(tested.store.object_bytes(&lost).await, Err(StoreError::NotShared(_))));
         assert!(matches!(tested.read(&lost, &bytes).await, Err(StoreError::NotShared(_))));
 
-        tested.store.restrict(None, false);
+        tested.store.restrict(None);
         assert!(matches!(tested.store.check_object(&lost, 7).await, Err(StoreError::Absent(_))));
     }
 }

@@ -9,10 +9,10 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use crate::api::StoreUse;
 use crate::condition::{Condition, Diagnosis, Fault};
 use crate::disk_condition::{DiskCondition, PendingWrites};
 use crate::disk_space::Room;
-use crate::node::shared_store::StoreUse;
 
 /// A node that has to apply more log entries than this is not ready. It is ready again at `READY_AGAIN_LAG_ENTRIES`.
 const LAG_ENTRIES_MAX: u64 = 5_000;

@@ -8,11 +8,10 @@ use std::time::Duration;
 use cratekeeper_base::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::api::{Check, MemberRole, NodeRole, Readiness};
+use crate::api::{Check, MemberRole, NodeRole, Readiness, StoreUse};
 use crate::condition::{Diagnosis, Fault};
 use crate::disk_condition::DiskCondition;
 use crate::node::health::Probe;
-use crate::node::shared_store::StoreUse;
 use crate::node::{JoinedNode, Node};
 use crate::peer::Confirmation;
 use crate::raft_types::Metrics;

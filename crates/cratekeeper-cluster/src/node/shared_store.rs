@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
+use crate::api::StoreUse;
 use crate::node::{JoinedNode, Node};
 
 const COMPARE_INTERVAL: Duration = Duration::from_secs(10);
@@ -29,44 +30,6 @@ const DIFFERENCES_MIN: u32 = 10;
 /// How long a leader waits for a node with the previous leader's store.
 const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(30);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Whether this node may use its tarball store.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum StoreUse {
-    /// The node has just started.
-    NotCompared,
-    /// One of the stores does not respond, for this reason. The index can be served without tarballs.
-    Unclear(String),
-    Shared,
-    /// The leader uses another store. If this node leads, a voter that has compared its store does.
-    Different {
-        other: u64,
-    },
-}
-
-impl StoreUse {
-    /// Why the node must not store tarballs, as a message for the operator.
-    pub(crate) fn problem(&self) -> Option<String> {
-        match self {
-            StoreUse::Shared => None,
-            StoreUse::NotCompared => {
-                Some("this node has not compared its blob storage with the leader's yet".to_owned())
-            }
-            StoreUse::Unclear(why) => Some(format!(
-                "this node stores no tarballs until it has compared its blob storage with the leader's: {why}"
-            )),
-            StoreUse::Different { other } => Some(format!(
-                "this node uses different blob storage than node {other}, so the others would not find what it stores: configure the same store for all nodes. \
-                 To move the store, follow \"Move the packages\" in the documentation"
-            )),
-        }
-    }
-
-    /// Whether the node can serve downloads.
-    pub(crate) fn is_fit_for_reads(&self) -> bool {
-        matches!(self, StoreUse::Unclear(_) | StoreUse::Shared)
-    }
-}
 
 /// Result of one comparison.
 #[derive(Debug)]
@@ -157,13 +120,11 @@ impl Node {
     /// Records whether this node may use its tarball store, and informs the store.
     pub(crate) fn use_store(&self, state: StoreUse) {
         let before = self.health.note_store(state.clone());
-        let problem = state.problem();
-        let differs = matches!(state, StoreUse::Different { .. });
-        self.options.tarball_store.restrict(problem.clone(), differs);
+        self.options.tarball_store.restrict(&state);
         if before == state {
             return;
         }
-        match (&state, problem) {
+        match (&state, state.problem()) {
             (StoreUse::Different { .. }, Some(problem)) => tracing::error!("{problem}"),
             (StoreUse::Unclear(_), Some(problem)) => tracing::warn!("{problem}"),
             (StoreUse::Shared, _) if before != StoreUse::NotCompared => {

@@ -10,7 +10,9 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::{Failure, MembershipError, NodeOptions, PLAIN_TEXT_WARNING, Start, StartError};
+use crate::api::{
+    Failure, MembershipError, NodeOptions, PLAIN_TEXT_WARNING, Start, StartError, StoreUse,
+};
 use crate::cookie_key::CookieKey;
 use crate::delays::Delays;
 use crate::disk_space;
@@ -20,7 +22,6 @@ use crate::node::feature_level;
 use crate::node::health::Health;
 use crate::node::raft_thread::RaftThread;
 use crate::node::restore::check_unfinished;
-use crate::node::shared_store::StoreUse;
 use crate::node::volume::{certificates, open_volume};
 use crate::node::{Node, storage};
 use crate::node_file::NodeFile;

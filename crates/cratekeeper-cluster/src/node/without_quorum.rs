@@ -15,9 +15,8 @@ use tokio::time::{Instant, timeout};
 
 use self::allowance::{Allowance, Moment};
 use self::record::{QuorumRecord, RecordWatch};
-use crate::api::Failure;
+use crate::api::{Failure, StoreUse};
 use crate::node::Node;
-use crate::node::shared_store::StoreUse;
 
 const TICK: Duration = Duration::from_millis(250);
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);

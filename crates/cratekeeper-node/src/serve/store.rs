@@ -7,9 +7,11 @@ use cratekeeper_backup::saved_history;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{
     CheckFuture, Cluster, HistoryHead, RecordFuture, Records, StoreCheck, StoreOwner,
-    StoreOwnership, StoreProblem,
+    StoreOwnership, StoreProblem, StoreUse,
 };
-use cratekeeper_store::{REFILL_ADVICE, RecordStore, RecordStoreError, Store, StoreError};
+use cratekeeper_store::{
+    REFILL_ADVICE, RecordStore, RecordStoreError, Restriction, Store, StoreError,
+};
 
 use super::in_use::must_be_unused;
 use super::refill_claim::{provisional_history, provisional_problem};
@@ -131,8 +133,11 @@ impl StoreOwnership for TarballStore {
         })
     }
 
-    fn restrict(&self, reason: Option<String>, differs: bool) {
-        self.0.restrict(reason, differs);
+    fn restrict(&self, state: &StoreUse) {
+        self.0.restrict(state.problem().map(|why| match state {
+            StoreUse::Different { .. } => Restriction::Different(why),
+            _ => Restriction::NotCompared(why),
+        }));
     }
 }
 

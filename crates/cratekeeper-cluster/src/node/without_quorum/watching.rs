@@ -9,8 +9,8 @@ use tokio::time::Instant;
 use super::allowance::Moment;
 use super::record::QuorumRecord;
 use super::{CutOff, STORE_TIMEOUT, TICK};
+use crate::api::StoreUse;
 use crate::node::older_copies::within;
-use crate::node::shared_store::StoreUse;
 use crate::node::{JoinedNode, Node, checked_json};
 
 /// Ticks without a leader before each look. They are counted, so that a process that was paused first listens for its leader.
