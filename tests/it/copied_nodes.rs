@@ -6,8 +6,10 @@ use std::process::Command;
 
 use cratekeeper_tests::lab::bridge;
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Cluster, NpmPackage, NpmUpstream, Package, Setup, Upstream,
-    mirrored_crate_path, mirrored_index_path, mirroring_npm, wait_until, wait_until_within,
+    BEFORE_FALLBACK, Cluster, FORMATS, FileServer, GemUpstream, GoUpstream, ImageUpstream,
+    MavenUpstream, NpmPackage, NpmUpstream, Package, PypiUpstream, Setup, Upstream,
+    mirrored_crate_path, mirrored_index_path, mirroring_npm, small_image, wait_until,
+    wait_until_within,
 };
 use serde_json::{Value, json};
 
@@ -189,25 +191,42 @@ async fn a_new_leader_steps_aside(cluster: &mut Cluster, place: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn offline_mirrors_hide_nothing_on_a_node_with_another_store() {
+async fn a_node_with_another_store_hides_no_version_and_plans_no_removal() {
     let (crates, npm) = (Upstream::start().await, NpmUpstream::start().await);
     crates.add(&Package::new("late", "1.0.0"));
     npm.add(&NpmPackage::new("early", "1.0.0"));
     npm.add(&NpmPackage::new("late", "1.0.0"));
-    let setup = mirroring_npm(NODES, &npm).set("upstream.crates-io", crates.settings());
-    let mut cluster = setup.start().await;
+    let setup = with_offline_mirrors(mirroring_npm(NODES, &npm)).await;
+    let mut cluster = setup.set("upstream.crates-io", crates.settings()).start().await;
     let [old, new] = ["tarballs", "moved"].map(|name| cluster.scratch.path().join(name));
     let leader = cluster.leader().await;
-    cluster.admin_at(leader).get("/npm/early").await.expect_ok("a list that is in the copy");
+    let admin = cluster.admin_at(leader);
+    admin.get("/npm/early").await.expect_ok("a list that is in the copy");
+
     copy(&old, &new);
-    let paths = [
-        mirrored_index_path("late"),
-        mirrored_crate_path("late", "1.0.0"),
-        "/npm/late".to_owned(),
-        "/npm/early".to_owned(),
+    for number in 1..=2 {
+        admin.image("late").push(&format!("git-{number}"), &small_image(number)).await;
+    }
+    let (index, tarball) = (mirrored_index_path("late"), mirrored_crate_path("late", "1.0.0"));
+    let answers = [
+        (index.as_str(), 200),
+        (tarball.as_str(), 200),
+        ("/npm/early", 200),
+        ("/npm/late", 200),
+        ("/pypi/simple/absent/", 404),
+        ("/maven/org/example/absent/maven-metadata.xml", 404),
+        ("/go/example.net/absent/@v/list", 404),
+        ("/go/sumdb/sum.example.net/tile/8/0/000", 404),
+        ("/gems/info/absent", 404),
+        // Two gems could have a file with this name.
+        ("/gems/gems/absent-1-1.0.gem", 404),
+        ("/v2/hub/library/absent/manifests/latest", 404),
+        ("/upstream/debian/dists/absent/Release", 404),
+        // A plan needs the times in the configurations of the images.
+        ("/api/v1/package/prune-plan?id=image:late&keep=1", 200),
     ];
-    for path in &paths {
-        cluster.admin_at(leader).get(path).await.expect_ok(path);
+    for (path, status) in answers {
+        assert_eq!(admin.get(path).await.status, status, "{path}");
     }
 
     let moved = (leader + 1) % NODES;
@@ -218,11 +237,26 @@ async fn offline_mirrors_hide_nothing_on_a_node_with_another_store() {
     cluster.nodes[moved].start();
     wait_reason(&cluster, moved, &["uses different blob storage than node"]).await;
 
-    for path in &paths {
+    for (path, _) in answers {
         let answer = cluster.admin_at(moved).get(path).await;
+        let reason = if path.contains("prune") { "what must stay" } else { "blob storage" };
         assert_eq!(answer.status, 503, "{path}");
-        assert!(answer.text().contains("the registry's blob storage"), "{}", answer.text());
+        assert!(answer.text().contains(reason), "{path}: {}", answer.text());
     }
+}
+
+/// Serves all formats, and adds an empty mirror for each one except cargo and npm.
+async fn with_offline_mirrors(setup: Setup) -> Setup {
+    let upstreams = [
+        ("upstream.pypi", PypiUpstream::start().await.settings()),
+        ("upstream.maven", MavenUpstream::start().await.settings()),
+        ("upstream.go", GoUpstream::start().await.settings()),
+        ("upstream.gems", GemUpstream::start().await.settings()),
+        ("upstream.hub", ImageUpstream::start().await.settings()),
+        ("upstream.debian", FileServer::start().await.settings(Some("apt"))),
+    ];
+    let setup = setup.set("packages.formats", [&["image"][..], &FORMATS].concat());
+    upstreams.into_iter().fold(setup, |setup, (key, settings)| setup.set(key, offline(settings)))
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,7 +6,6 @@ use std::time::Duration;
 use cratekeeper_api::exception_command::exception_command;
 use cratekeeper_api::mirrored::refusal_clause;
 use cratekeeper_domain::{PRIVATE_NAMES, Policy, PublicId, UpstreamCrateId, UpstreamName, Version};
-use cratekeeper_store::Store;
 use cratekeeper_upstream::Fault;
 
 use crate::refused_version::RefusedVersion;
@@ -91,25 +90,9 @@ impl MirrorFailure {
     }
 
     /// The same for public packages, which bundles do not contain.
-    pub fn offline_public(
-        kind: FailureKind,
-        what: &str,
-        upstream: &UpstreamName,
-        store: &Store,
-    ) -> MirrorFailure {
+    pub fn offline_public(kind: FailureKind, what: &str, upstream: &UpstreamName) -> MirrorFailure {
         let why = "this mirror is offline and has no copy.";
-        MirrorFailure::other_store(what, upstream, store)
-            .unwrap_or_else(|| MirrorFailure::cannot_get(kind, what, upstream, why))
-    }
-
-    /// Returns a failure if this node cannot know what the mirror has stored.
-    pub(crate) fn other_store(
-        what: &str,
-        upstream: &UpstreamName,
-        store: &Store,
-    ) -> Option<MirrorFailure> {
-        let why = "this node does not use the registry's blob storage";
-        store.must_not_differ().is_err().then(|| MirrorFailure::here(&why, what, upstream))
+        MirrorFailure::cannot_get(kind, what, upstream, why)
     }
 
     /// Builds have used a public file, but neither the store nor the upstream can deliver it.

@@ -157,7 +157,6 @@ pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option
     let mut file = app.cluster.upstream_file_at_once(&krate, known_position)?;
     lookup::must_be_public(app, &krate, &file).ok()?;
     if mirror.is_offline() {
-        app.store.must_not_differ().ok()?;
         file = Arc::clone(file.offline.get()?);
     }
     let is_current = etag::matches_bytes(headers, &file.etag);

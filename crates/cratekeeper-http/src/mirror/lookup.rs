@@ -15,6 +15,7 @@ use cratekeeper_services::app::App;
 use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::contact::serves_without_quorum;
+use crate::request::lookup::must_know_what_is_stored;
 
 /// An index file, and where it comes from.
 pub(super) struct FoundFile {
@@ -43,6 +44,7 @@ pub async fn mirror<'a>(
     if !app.mirrors.are_supported.load(Ordering::Relaxed) {
         check_level(app)?;
     }
+    must_know_what_is_stored(app, mirror.is_offline())?;
     // After a start, this waits for RustSec and for the list that the cluster already has, but never for OSV.
     if app.mirrors.osv.ready(Format::Crate).await.is_err() {
         // A node that cannot read its state reports that instead.

@@ -27,8 +27,6 @@ pub(super) async fn offline_file(
     krate: &UpstreamCrateId,
     file: &Arc<UpstreamFile>,
 ) -> Result<Arc<UpstreamFile>, ApiError> {
-    // What this node remembers may be about the wrong store, too.
-    app.store.must_not_differ()?;
     if let Some(marked) = file.offline.get() {
         return Ok(Arc::clone(marked));
     }

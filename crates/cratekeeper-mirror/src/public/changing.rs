@@ -211,12 +211,7 @@ impl PublicMirror {
     ) -> Result<ChangingFile, MirrorFailure> {
         let path = id.name();
         let (record, origin) = if self.upstream.is_offline() {
-            let absent = MirrorFailure::offline_public(
-                FailureKind::Missing,
-                path,
-                &self.name,
-                &self.prober.store,
-            );
+            let absent = MirrorFailure::offline_public(FailureKind::Missing, path, &self.name);
             (self.changing.last(path).await?.ok_or(absent)?, Origin::Cache)
         } else {
             let failure = match self.wait_for_upstream(id).await {

@@ -183,14 +183,6 @@ impl Documents {
     ) -> BoxFuture<'a, Result<(Arc<Document>, Origin), MirrorFailure>> {
         Box::pin(async move {
             let found = self.public_record(id, seen.unwrap_or(0)).await?;
-            let checker = &self.0.checker;
-            if checker.upstream.is_offline()
-                && let Some(failure) =
-                    MirrorFailure::other_store(id.name(), id.upstream(), checker.records.store())
-            {
-                return Err(failure);
-            }
-
             let known = match (self.with_past_sights(id, found).await, need) {
                 (found, _) if id.format() == Format::Image => {
                     let record = found.ok_or_else(|| missing(id))?;
@@ -263,12 +255,7 @@ impl Documents {
     async fn check_first(&self, id: &PublicId, question: Question) -> CheckResult {
         if self.0.checker.upstream.is_offline() {
             let (what, upstream) = (id.name(), id.upstream());
-            return Err(MirrorFailure::offline_public(
-                FailureKind::Missing,
-                what,
-                upstream,
-                self.0.checker.records.store(),
-            ));
+            return Err(MirrorFailure::offline_public(FailureKind::Missing, what, upstream));
         }
         if self.was_answered(id, question, MISSING_FOR) {
             return Err(missing(id));

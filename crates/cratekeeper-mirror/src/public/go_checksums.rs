@@ -202,12 +202,7 @@ impl Checksums {
         }
         if self.upstream.is_offline() {
             let (kind, what) = (FailureKind::Missing, format!("this part of {DATABASE}"));
-            return Err(MirrorFailure::offline_public(
-                kind,
-                &what,
-                &self.name,
-                &self.storage.store,
-            ));
+            return Err(MirrorFailure::offline_public(kind, &what, &self.name));
         }
         let asking = self.upstream.checksums(path);
         let answer = self.measures.request(What::Index, path, asking).await;

@@ -80,9 +80,7 @@ impl PublicMirror {
         let what = format!("{}@{}", id.name(), query.trim_start_matches('@'));
         if self.upstream.is_offline() {
             let kind = FailureKind::Missing;
-            return noted.ok_or_else(|| {
-                MirrorFailure::offline_public(kind, &what, &self.name, &self.prober.store)
-            });
+            return noted.ok_or_else(|| MirrorFailure::offline_public(kind, &what, &self.name));
         }
 
         let was_absent = self.documents.was_absent(id, &format!("{query}.info"));

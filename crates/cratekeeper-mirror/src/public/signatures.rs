@@ -41,7 +41,7 @@ impl PublicMirror {
     async fn passed(&self, path: String, what: &str) -> Result<Bytes, MirrorFailure> {
         if self.upstream.is_offline() {
             let kind = FailureKind::Missing;
-            return Err(MirrorFailure::offline_public(kind, what, &self.name, &self.prober.store));
+            return Err(MirrorFailure::offline_public(kind, what, &self.name));
         }
         let last = self.signatures.0.get(&path);
         let json = match last {

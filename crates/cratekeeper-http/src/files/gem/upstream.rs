@@ -17,7 +17,7 @@ use super::find;
 use crate::error::ApiError;
 use crate::files::public::{self, Subject};
 use crate::files::request::PackageRequest;
-use crate::request::lookup::catch_up;
+use crate::request::lookup::{catch_up, must_know_what_is_stored};
 
 /// Maximum number of gems that the upstream is asked for because of one file.
 const ASKED_MAX: usize = 4;
@@ -96,6 +96,7 @@ pub(super) async fn owner_of<'a>(
             own => return own.map(|_| None),
         }
     }
+    must_know_what_is_stored(&request.app, mirror.upstream.is_offline())?;
     if let Some(owner) = recorded_owner(request, mirror, &owners, stem).await? {
         return Ok(Some(owner));
     }

@@ -71,12 +71,7 @@ fn missing(mirror: &PublicMirror, module: &str, part: &Part) -> MirrorFailure {
         }
     };
     if mirror.upstream.is_offline() {
-        MirrorFailure::offline_public(
-            FailureKind::Missing,
-            &what,
-            &mirror.name,
-            &mirror.prober.store,
-        )
+        MirrorFailure::offline_public(FailureKind::Missing, &what, &mirror.name)
     } else {
         MirrorFailure::missing(&what, &mirror.name)
     }

@@ -5,12 +5,14 @@ use bytes::Bytes;
 use cratekeeper_domain::{Checksum, Format};
 use cratekeeper_formats::go::path::unescape;
 use cratekeeper_formats::go::public::{Tile, is_version};
+use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::Need;
 use cratekeeper_mirror::public::go_checksums::Checksums;
 
 use crate::error::ApiError;
 use crate::files::documents::{self, Document};
 use crate::files::request::PackageRequest;
+use crate::request::lookup::must_know_what_is_stored;
 use crate::request::lookup::public_packages::find_public_for;
 use crate::response::caching::shared_access;
 
@@ -22,10 +24,12 @@ pub(crate) async fn read(
     request: &PackageRequest,
     path: &str,
 ) -> Result<Option<Response>, ApiError> {
-    let Some((checksums, asked)) = find(request, path) else {
+    let Some((mirror, checksums, asked)) = find(request, path) else {
         return Ok(None);
     };
     request.reader()?;
+    must_know_what_is_stored(&request.app, mirror.upstream.is_offline())?;
+
     let (content_type, found) = if asked == "supported" {
         (TEXT, Some(Bytes::new()))
     } else if asked == "latest" {
@@ -48,13 +52,16 @@ pub(crate) async fn read(
     Ok(Some(response))
 }
 
-/// Returns the database, and the rest of the path.
-fn find<'a>(request: &'a PackageRequest, path: &'a str) -> Option<(&'a Checksums, &'a str)> {
+/// Returns the mirror, its database, and the rest of the path.
+fn find<'a>(
+    request: &'a PackageRequest,
+    path: &'a str,
+) -> Option<(&'a PublicMirror, &'a Checksums, &'a str)> {
     let named = path.strip_prefix("sumdb/")?;
     let mirror = request.app.mirrors.public(Format::Go)?;
     let name = mirror.upstream.checksum_database()?.name();
     let asked = named.strip_prefix(name)?.strip_prefix('/')?;
-    Some((mirror.prober.go_checksums()?, asked))
+    Some((mirror, mirror.prober.go_checksums()?, asked))
 }
 
 /// Rules do not apply, because a record only contains hashes.

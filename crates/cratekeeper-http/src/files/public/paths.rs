@@ -16,6 +16,7 @@ use http::{Method, StatusCode};
 use crate::error::ApiError;
 use crate::files::request::PackageRequest;
 use crate::request::downloader::note_download;
+use crate::request::lookup::must_know_what_is_stored;
 use crate::request::lookup::public_packages::must_show_public;
 use crate::response::attachment::make_attachment;
 use crate::response::caching::freshness;
@@ -75,6 +76,7 @@ fn requested(request: &PackageRequest, mirror: &PublicMirror) -> Result<PublicId
     let id = PublicId::new(mirror.name.clone(), mirror.upstream.format(), path)?;
     must_show_public(&visibility, &id)?;
     must_be_enabled(&request.app.cluster, &id)?;
+    must_know_what_is_stored(&request.app, mirror.upstream.is_offline())?;
     Ok(id)
 }
 

@@ -10,7 +10,7 @@ use cratekeeper_mirror::public::owner::{
 };
 use cratekeeper_services::app::App;
 
-use super::catch_up;
+use super::{catch_up, must_know_what_is_stored};
 use crate::error::ApiError;
 use crate::request::caller::Caller;
 use crate::request::read_blocking::read_blocking;
@@ -45,6 +45,7 @@ pub(crate) async fn find_public_for<'a>(
     }
     must_show_public(visibility, &id)?;
     must_be_enabled(&app.cluster, &id)?;
+    must_know_what_is_stored(app, mirror.upstream.is_offline())?;
     app.mirrors.osv.ready(format).await?;
     if is_ours {
         let pretending = mirror.documents.pretend_missing(&id, need);

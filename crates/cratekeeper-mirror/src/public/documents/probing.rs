@@ -92,12 +92,7 @@ impl Documents {
         }
         if self.0.checker.upstream.is_offline() {
             let kind = FailureKind::Missing;
-            return Err(MirrorFailure::offline_public(
-                kind,
-                &name,
-                upstream,
-                self.0.checker.records.store(),
-            ));
+            return Err(MirrorFailure::offline_public(kind, &name, upstream));
         }
 
         let join = || self.join_probe(id, file);

@@ -57,10 +57,6 @@ pub(super) struct LoadedRecord {
 }
 
 impl Records {
-    pub(super) fn store(&self) -> &Store {
-        &self.0.store
-    }
-
     pub(super) fn new(upstream: &UpstreamName, store: &Store) -> Records {
         Records(Arc::new(Shared {
             upstream: upstream.clone(),

@@ -199,12 +199,7 @@ impl PublicMirror {
         let why = match wanted.lack {
             CacheMiss::NoObject if is_offline => {
                 let kind = FailureKind::Denied;
-                return Err(MirrorFailure::offline_public(
-                    kind,
-                    name,
-                    &self.name,
-                    &self.prober.store,
-                ));
+                return Err(MirrorFailure::offline_public(kind, name, &self.name));
             }
             _ if is_offline => "its stored copy cannot be read, and this mirror is offline",
             _ => return Ok(()),

@@ -106,7 +106,7 @@ impl PublicMirror {
         }
         if self.upstream.is_offline() {
             let kind = FailureKind::Denied;
-            return Err(MirrorFailure::offline_public(kind, name, &self.name, &self.prober.store));
+            return Err(MirrorFailure::offline_public(kind, name, &self.name));
         }
         if let Some(metadata) = self.published_metadata(wheel).await? {
             return Ok(metadata);

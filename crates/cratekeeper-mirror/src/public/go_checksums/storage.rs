@@ -18,7 +18,7 @@ const NO_STORE: &str = "the blob storage of this registry does not answer";
 
 pub(super) struct Storage {
     upstream: UpstreamName,
-    pub(super) store: Store,
+    store: Store,
     /// If the operator configures another database, nothing of the old one is used.
     database: u32,
     kept: SizedCache<String, Bytes>,

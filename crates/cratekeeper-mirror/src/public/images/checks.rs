@@ -200,10 +200,8 @@ impl PublicMirror {
         }
         let what = question.in_words(id);
         if self.upstream.is_offline() {
-            let absent = MirrorFailure::offline(FailureKind::Missing, &what, &self.name);
-            return Err(
-                MirrorFailure::other_store(&what, &self.name, &self.prober.store).unwrap_or(absent)
-            );
+            let kind = FailureKind::Missing;
+            return Err(MirrorFailure::offline(kind, &what, &self.name));
         }
         match known {
             Some(_) => must_be_public(&self.prober.cluster, id)?,
