@@ -11,6 +11,7 @@ use cratekeeper_tests::{
     mirrored_crate_path, mirrored_index_path, mirroring_npm, small_image, wait_until,
     wait_until_within,
 };
+use futures::future::join_all;
 use serde_json::{Value, json};
 
 use crate::closed_registries::offline;
@@ -207,9 +208,11 @@ async fn a_node_with_another_store_hides_no_version_and_plans_no_removal() {
     for number in 1..=2 {
         admin.image("late").push(&format!("git-{number}"), &small_image(number)).await;
     }
-    let (index, tarball) = (mirrored_index_path("late"), mirrored_crate_path("late", "1.0.0"));
+    let [index, no_index] = ["late", "absent"].map(mirrored_index_path);
+    let tarball = mirrored_crate_path("late", "1.0.0");
     let answers = [
         (index.as_str(), 200),
+        (no_index.as_str(), 404),
         (tarball.as_str(), 200),
         ("/npm/early", 200),
         ("/npm/late", 200),
@@ -235,14 +238,23 @@ async fn a_node_with_another_store_hides_no_version_and_plans_no_removal() {
     cluster.nodes[moved].set("upstream.crates-io", offline(crates.settings()));
     cluster.nodes[moved].set("upstream.npm", offline(npm.settings()));
     cluster.nodes[moved].start();
-    wait_reason(&cluster, moved, &["uses different blob storage than node"]).await;
+    cluster.nodes[moved].wait_alive().await;
 
-    for (path, _) in answers {
-        let answer = cluster.admin_at(moved).get(path).await;
-        let reason = if path.contains("prune") { "what must stay" } else { "blob storage" };
+    // The comparison takes some seconds. Answers during that time must be correct, too.
+    let client = cluster.admin_at(moved);
+    let names_reason = async |path: &str| {
+        let answer = client.get(path).await;
         assert_eq!(answer.status, 503, "{path}");
-        assert!(answer.text().contains(reason), "{path}: {}", answer.text());
-    }
+        answer.text().contains(if path.contains("prune") { "must stay" } else { "blob storage" })
+    };
+    let all_do = async || !join_all(answers.map(|it| names_reason(it.0))).await.contains(&false);
+    wait_until("all answers name their reason", &all_do).await;
+    wait_reason(&cluster, moved, &["uses different blob storage than node"]).await;
+    assert!(all_do().await);
+
+    let status = client.get("/api/v1/cluster").await.json();
+    let problem = status["object_store_problem"].as_str().expect("a problem");
+    assert!(!problem.contains("lacks"), "{problem}");
 }
 
 /// Serves all formats, and adds an empty mirror for each one except cargo and npm.

@@ -237,7 +237,7 @@ impl Copies {
         let Origin::Store(store) = &self.from else {
             return false;
         };
-        store.must_not_differ().is_ok()
+        store.must_not_differ().await.is_ok()
             && store.check().await.is_ok()
             && !matches!(is_intact(store, needed).await, Ok(true))
     }

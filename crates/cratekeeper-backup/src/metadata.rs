@@ -39,8 +39,8 @@ pub fn is_metadata_name(name: &str) -> bool {
 }
 
 /// The records of a store that the other nodes do not use would replace newer ones in the backup.
-pub(crate) fn must_have_current_records(store: &Store) -> Result<(), RecordStoreError> {
-    store.must_not_differ().map_err(|error| RecordStoreError::Unavailable {
+pub(crate) async fn must_have_current_records(store: &Store) -> Result<(), RecordStoreError> {
+    store.must_not_differ().await.map_err(|error| RecordStoreError::Unavailable {
         place: store.describe(),
         cause: error.into(),
     })
@@ -51,7 +51,7 @@ pub async fn list_metadata(
     store: &Store,
     after: &str,
 ) -> Result<Vec<MetadataFile>, RecordStoreError> {
-    must_have_current_records(store)?;
+    must_have_current_records(store).await?;
     let page = store.public_records().list(after).await?;
     let files = page.into_iter().map(|entry| MetadataFile {
         name: entry.name,

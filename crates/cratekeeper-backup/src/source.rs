@@ -128,7 +128,7 @@ impl Source {
 
 /// Returns a record about public packages, or the last uses.
 pub async fn read_record(store: &Store, name: &str) -> Result<Option<Bytes>, RecordStoreError> {
-    must_have_current_records(store)?;
+    must_have_current_records(store).await?;
     if name == LAST_USES_PATH {
         return store.download_records().content(LAST_USES).await;
     }

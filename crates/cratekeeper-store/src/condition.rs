@@ -24,10 +24,19 @@ pub enum StoreProblemKind {
 /// Why this node must store nothing. Each reason has a message for the operator.
 #[derive(Debug)]
 pub enum Restriction {
-    /// It is not known yet whether the other nodes use this store.
+    /// The node has started, and does not know yet whether the other nodes use this store.
     NotCompared(String),
+    /// An outage prevents the comparison. Reads must continue, so they trust this store.
+    Unclear(String),
     /// The other nodes use another store, which may have what this one lacks.
     Different(String),
+}
+
+impl Restriction {
+    pub(crate) fn message(&self) -> String {
+        let (Self::NotCompared(why) | Self::Unclear(why) | Self::Different(why)) = self;
+        why.clone()
+    }
 }
 
 #[derive(Debug, Default)]
@@ -54,18 +63,21 @@ impl Condition {
         self.troubles.lock().get(&trouble).cloned()
     }
 
-    fn why_restricted(&self) -> Option<String> {
-        let restriction = self.restriction.borrow();
-        let (Restriction::NotCompared(why) | Restriction::Different(why)) = restriction.as_ref()?;
-        Some(why.clone())
+    pub(crate) fn why_restricted(&self) -> Option<String> {
+        self.restriction.borrow().as_ref().map(Restriction::message)
     }
 
-    /// Waits until there is no restriction. After `patience`, returns its message.
-    pub(crate) async fn wait_unrestricted(&self, patience: Duration) -> Result<(), String> {
+    /// Waits while there is a restriction that `applies`, but no longer than `patience`.
+    pub(crate) async fn wait_while(&self, applies: fn(&Restriction) -> bool, patience: Duration) {
+        let is_over = |it: &Option<Restriction>| !it.as_ref().is_some_and(applies);
+        if is_over(&self.restriction.borrow()) {
+            return;
+        }
+
         let mut restriction = self.restriction.subscribe();
-        let lifted = async { drop(restriction.wait_for(Option::is_none).await) };
-        let _in_time = timeout(patience, lifted).await;
-        self.why_restricted().map_or(Ok(()), Err)
+        let waiting = async { drop(restriction.wait_for(is_over).await) };
+        // Otherwise, the future of each call to the store would contain a timer.
+        let _in_time = Box::pin(timeout(patience, waiting)).await;
     }
 
     /// Returns the first problem because of which uploads fail.

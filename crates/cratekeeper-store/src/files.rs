@@ -105,7 +105,7 @@ impl Store {
     ) -> Result<Option<(u64, ChunkStream)>, StoreError> {
         let find = async {
             match self.open(checksum).await {
-                Err(StoreError::Absent(_)) => self.conclusive(None),
+                Err(StoreError::Absent(_)) => self.conclusive(None).await,
                 opened => opened.map(Some),
             }
         };
@@ -134,7 +134,7 @@ impl Store {
         Box::pin(async move {
             let file = async {
                 match self {
-                    Store::Disk(disk) => self.conclusive(disk.file(checksum).await?),
+                    Store::Disk(disk) => self.conclusive(disk.file(checksum).await?).await,
                     Store::S3(_) => Ok(None),
                 }
             };
@@ -171,7 +171,10 @@ impl Store {
                 Store::Disk(disk) => disk.sizes(checksums).await?,
                 Store::S3(s3) => s3.sizes(checksums).await?,
             };
-            sizes.into_iter().map(|size| self.conclusive(size)).collect()
+            if sizes.contains(&None) {
+                self.must_not_differ().await?;
+            }
+            Ok(sizes)
         };
         Box::pin(self.call("size", Box::pin(sizes)))
     }

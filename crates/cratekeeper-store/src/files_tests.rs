@@ -239,6 +239,10 @@ async fn a_store_that_differs_reports_no_tarball_as_missing() {
     let later = Checksum::of(b"later");
 
     store.restrict(Some(Restriction::NotCompared("just started".to_owned())));
+    let mut early = pin!(store.must_not_differ());
+    assert!(poll!(early.as_mut()).is_pending());
+    store.restrict(Some(Restriction::Unclear("there is no leader".to_owned())));
+    early.await.unwrap();
     assert!(!store.contains(&later).await.unwrap());
 
     store.restrict(Some(Restriction::Different("node 1 uses another store".to_owned())));

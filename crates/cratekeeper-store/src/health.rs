@@ -16,8 +16,8 @@ const WRITE_TEST: &str = "write-test";
 const WRITE_TEST_BYTES: usize = 64 * 1024;
 /// If this small write takes longer, writes hang. Other writes cannot show that, because large files may take minutes.
 const WRITE_TEST_WITHIN: Duration = Duration::from_secs(20);
-/// How long an upload waits until it is known that the other nodes use this store, too. A cluster that has just started finds that out
-/// within a second.
+/// How long an upload, or the lookup of a missing file, waits until it is known that the other nodes use this store, too.
+/// A cluster that has just started finds that out within a second.
 pub(crate) const SHARED_PATIENCE: Duration = Duration::from_secs(5);
 
 impl Store {
@@ -121,24 +121,28 @@ impl Store {
         self.condition().restriction.send_replace(restriction);
     }
 
-    /// Fails if the other nodes are known to use another store. Theirs may have more files and newer records.
-    pub fn must_not_differ(&self) -> Result<(), StoreError> {
-        match &*self.condition().restriction.borrow() {
-            Some(Restriction::Different(why)) => Err(StoreError::NotShared(why.clone())),
-            Some(Restriction::NotCompared(_)) | None => Ok(()),
+    /// Fails if the other nodes use another store, which may have more files and newer records. After a start, this waits for the comparison,
+    /// and also fails if that takes too long.
+    pub async fn must_not_differ(&self) -> Result<(), StoreError> {
+        let condition = self.condition();
+        condition.wait_while(|it| matches!(it, Restriction::NotCompared(_)), SHARED_PATIENCE).await;
+        match &*condition.restriction.borrow() {
+            None | Some(Restriction::Unclear(_)) => Ok(()),
+            Some(other) => Err(StoreError::NotShared(other.message())),
         }
     }
 
     /// Returns the result of a lookup, but fails instead of reporting a file as missing that the other nodes may have.
-    pub(crate) fn conclusive<T>(&self, found: Option<T>) -> Result<Option<T>, StoreError> {
+    pub(crate) async fn conclusive<T>(&self, found: Option<T>) -> Result<Option<T>, StoreError> {
         if found.is_none() {
-            self.must_not_differ()?;
+            self.must_not_differ().await?;
         }
         Ok(found)
     }
 
     pub(crate) async fn must_be_shared(&self, patience: Duration) -> Result<(), StoreError> {
-        self.condition().wait_unrestricted(patience).await.map_err(StoreError::NotShared)
+        self.condition().wait_while(|_| true, patience).await;
+        self.condition().why_restricted().map_or(Ok(()), |why| Err(StoreError::NotShared(why)))
     }
 
     /// Remembers whether the store accepts writes.

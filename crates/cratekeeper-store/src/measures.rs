@@ -50,10 +50,10 @@ impl Store {
             outcome = tracing::field::Empty
         );
         let started = Instant::now();
-        let result = match call.instrument(span.clone()).await {
-            Err(absent @ StoreError::Absent(_)) => self.must_not_differ().and(Err(absent)),
-            result => result,
-        };
+        let mut result = call.instrument(span.clone()).await;
+        if matches!(result, Err(StoreError::Absent(_))) {
+            result = self.must_not_differ().await.and(result);
+        }
         let outcome = result.as_ref().map_or_else(outcome_of, |_| "ok");
         span.record("outcome", outcome);
         self.count(operation, outcome);

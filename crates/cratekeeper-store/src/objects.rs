@@ -235,10 +235,11 @@ impl Store {
         object: &'a ObjectId,
     ) -> BoxFuture<'a, Result<Option<u64>, StoreError>> {
         let size = async move {
-            self.conclusive(match self {
+            let bytes = match self {
                 Store::Disk(disk) => disk.object_bytes(object).await?,
                 Store::S3(s3) => s3.object_bytes(object).await?,
-            })
+            };
+            self.conclusive(bytes).await
         };
         Box::pin(self.call("size", Box::pin(size)))
     }

@@ -311,6 +311,9 @@ async fn a_store_that_is_not_ours_never_reports_a_lost_object() {
         tested.store.delete_object(&lost).await.unwrap();
 
         tested.store.restrict(Some(Restriction::NotCompared("just started".to_owned())));
+        assert!(matches!(tested.store.object_bytes(&lost).await, Err(StoreError::NotShared(_))));
+
+        tested.store.restrict(Some(Restriction::Unclear("there is no leader".to_owned())));
         tested.store.check_object(&kept, 7).await.unwrap();
         assert!(matches!(tested.store.check_object(&lost, 7).await, Err(StoreError::NotShared(_))));
         assert_eq!(tested.store.object_bytes(&lost).await.unwrap(), None);

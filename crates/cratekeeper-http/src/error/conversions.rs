@@ -175,7 +175,7 @@ impl From<StoreError> for ApiError {
             StoreError::NoSpace { is_local: true } => ApiError::no_local_space(),
             StoreError::NoSpace { is_local: false } => ApiError::no_space(),
             StoreError::NotShared(_) => ApiError::disturbed(
-                "this node cannot confirm that it reaches the registry's blob storage. Nothing was changed; try again in a moment, or contact the registry's administrator",
+                "this node cannot confirm that it uses the same blob storage as the other nodes. Nothing was changed; try again in a moment, or contact the registry's administrator",
                 error,
             ),
         }

@@ -44,7 +44,6 @@ pub async fn mirror<'a>(
     if !app.mirrors.are_supported.load(Ordering::Relaxed) {
         check_level(app)?;
     }
-    must_know_what_is_stored(app, mirror.is_offline())?;
     // After a start, this waits for RustSec and for the list that the cluster already has, but never for OSV.
     if app.mirrors.osv.ready(Format::Crate).await.is_err() {
         // A node that cannot read its state reports that instead.
@@ -53,6 +52,7 @@ pub async fn mirror<'a>(
             "this registry has not read its advisories yet, so it does not know which crates are malware. If this lasts, its operator must run `cratekeeper config check --online`",
         ));
     }
+    must_know_what_is_stored(app, mirror.is_offline()).await?;
     Ok(mirror)
 }
 

@@ -137,11 +137,11 @@ pub async fn packages(
     .await
 }
 
-/// Fails for an offline mirror if this node's blob storage differs from the cluster's. Such a mirror offers only what is stored, so it would hide
+/// Fails for an offline mirror if this node's blob storage may differ from the cluster's. Such a mirror offers only what is stored, so it would hide
 /// versions, and builds would select older ones.
-pub(crate) fn must_know_what_is_stored(app: &App, is_offline: bool) -> Result<(), ApiError> {
+pub(crate) async fn must_know_what_is_stored(app: &App, is_offline: bool) -> Result<(), ApiError> {
     if is_offline {
-        app.store.must_not_differ()?;
+        app.store.must_not_differ().await?;
     }
     Ok(())
 }

@@ -134,10 +134,13 @@ impl StoreOwnership for TarballStore {
     }
 
     fn restrict(&self, state: &StoreUse) {
-        self.0.restrict(state.problem().map(|why| match state {
-            StoreUse::Different { .. } => Restriction::Different(why),
-            _ => Restriction::NotCompared(why),
-        }));
+        let why = state.problem();
+        self.0.restrict(match state {
+            StoreUse::Shared => None,
+            StoreUse::NotCompared => why.map(Restriction::NotCompared),
+            StoreUse::Unclear(_) => why.map(Restriction::Unclear),
+            StoreUse::Different { .. } => why.map(Restriction::Different),
+        });
     }
 }
 

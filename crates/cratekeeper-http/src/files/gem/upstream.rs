@@ -96,7 +96,7 @@ pub(super) async fn owner_of<'a>(
             own => return own.map(|_| None),
         }
     }
-    must_know_what_is_stored(&request.app, mirror.upstream.is_offline())?;
+    must_know_what_is_stored(&request.app, mirror.upstream.is_offline()).await?;
     if let Some(owner) = recorded_owner(request, mirror, &owners, stem).await? {
         return Ok(Some(owner));
     }

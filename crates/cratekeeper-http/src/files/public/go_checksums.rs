@@ -28,7 +28,7 @@ pub(crate) async fn read(
         return Ok(None);
     };
     request.reader()?;
-    must_know_what_is_stored(&request.app, mirror.upstream.is_offline())?;
+    must_know_what_is_stored(&request.app, mirror.upstream.is_offline()).await?;
 
     let (content_type, found) = if asked == "supported" {
         (TEXT, Some(Bytes::new()))

@@ -36,6 +36,7 @@ async fn answer(
     mirror: &Arc<PublicMirror>,
 ) -> Result<Response, ApiError> {
     let (app, id) = (&request.app, requested(request, mirror)?);
+    must_know_what_is_stored(app, mirror.upstream.is_offline()).await?;
     let can_be_fixed = mirror.upstream.can_be_fixed(id.name());
     let known = if can_be_fixed { mirror.known_fixed(&id)? } else { None };
     apply_rules(request, mirror, &id, can_be_fixed && known.is_none()).await?;
@@ -76,7 +77,6 @@ fn requested(request: &PackageRequest, mirror: &PublicMirror) -> Result<PublicId
     let id = PublicId::new(mirror.name.clone(), mirror.upstream.format(), path)?;
     must_show_public(&visibility, &id)?;
     must_be_enabled(&request.app.cluster, &id)?;
-    must_know_what_is_stored(&request.app, mirror.upstream.is_offline())?;
     Ok(id)
 }
 

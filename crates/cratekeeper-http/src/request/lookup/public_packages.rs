@@ -45,8 +45,8 @@ pub(crate) async fn find_public_for<'a>(
     }
     must_show_public(visibility, &id)?;
     must_be_enabled(&app.cluster, &id)?;
-    must_know_what_is_stored(app, mirror.upstream.is_offline())?;
     app.mirrors.osv.ready(format).await?;
+    must_know_what_is_stored(app, mirror.upstream.is_offline()).await?;
     if is_ours {
         let pretending = mirror.documents.pretend_missing(&id, need);
         return Err(Box::pin(pretending).await.into());
