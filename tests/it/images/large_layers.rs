@@ -16,7 +16,8 @@ use sha2::{Digest, Sha256};
 
 /// Number of transfers at the same time.
 const TRANSFERS: usize = 8;
-const MEMORY_OF_A_TRANSFER_MAX: u64 = 1 << 20;
+/// Far below the size of a layer. The measured value varies between 0.3 and 1.1 MiB.
+const MEMORY_OF_A_TRANSFER_MAX: u64 = 2 << 20;
 
 /// Zeros, which need neither a file nor memory.
 struct Layer {
