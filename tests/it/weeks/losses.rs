@@ -67,7 +67,8 @@ async fn build_without_a_quorum(company: &mut Company) {
     access::hidden_packages_stay_hidden(company).await;
     access::tokens_work_until_they_end(company).await;
 
-    let refusal = company.staff.alice.publish(&Package::new(CRATE, "2.0.0")).await;
+    // After a 503, nginx tries the other nodes, and answers 502 if the last one is down.
+    let refusal = company.cluster.admin_at(0).publish(&Package::new(CRATE, "2.0.0")).await;
     refusal.expect_status(503);
     assert!(refusal.text().contains(CHANGE_ERROR), "{}", refusal.text());
 }
