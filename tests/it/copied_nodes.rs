@@ -245,7 +245,8 @@ async fn a_node_with_another_store_hides_no_version_and_plans_no_removal() {
     let names_reason = async |path: &str| {
         let answer = client.get(path).await;
         assert_eq!(answer.status, 503, "{path}");
-        answer.text().contains(if path.contains("prune") { "must stay" } else { "blob storage" })
+        let reason = if path.contains("prune") { "what must stay" } else { "same blob storage" };
+        answer.text().contains(reason)
     };
     let all_do = async || !join_all(answers.map(|it| names_reason(it.0))).await.contains(&false);
     wait_until("all answers name their reason", &all_do).await;
