@@ -68,7 +68,8 @@ async fn build_without_a_quorum(company: &mut Company) {
     access::tokens_work_until_they_end(company).await;
 
     // After a 503, nginx tries the other nodes, and answers 502 if the last one is down.
-    let refusal = company.cluster.admin_at(0).publish(&Package::new(CRATE, "2.0.0")).await;
+    let alice = company.cluster.nodes[0].client(company.staff.alice.token());
+    let refusal = alice.publish(&Package::new(CRATE, "2.0.0")).await;
     refusal.expect_status(503);
     assert!(refusal.text().contains(CHANGE_ERROR), "{}", refusal.text());
 }
