@@ -16,7 +16,7 @@ use sha2::{Digest, Sha256};
 
 /// Number of transfers at the same time.
 const TRANSFERS: usize = 8;
-/// Far below the size of a layer. The measured value varies between 0.3 and 1.1 MiB.
+/// Far below the size of a layer.
 const MEMORY_OF_A_TRANSFER_MAX: u64 = 2 << 20;
 
 /// Zeros, which need neither a file nor memory.
