@@ -67,7 +67,7 @@ async fn build_without_a_quorum(company: &mut Company) {
     access::hidden_packages_stay_hidden(company).await;
     access::tokens_work_until_they_end(company).await;
 
-    // After a 503, nginx tries the other nodes, and answers 502 if the last one is down.
+    // After a 503, nginx can try a node that is down, and then answers 502.
     let alice = company.cluster.nodes[0].client(company.staff.alice.token());
     let refusal = alice.publish(&Package::new(CRATE, "2.0.0")).await;
     refusal.expect_status(503);
