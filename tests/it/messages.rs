@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cratekeeper_tests::Setup;
-use cratekeeper_tests::lab::SmallDisk;
+use cratekeeper_tests::lab::{self, SmallDisk};
 
 const ENDS_WITHIN: Duration = Duration::from_secs(30);
 
@@ -24,6 +24,9 @@ async fn a_data_directory_in_use_causes_a_clear_error() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restart_on_a_full_disk_explains_what_to_do() {
+    if !lab::is_available() {
+        return;
+    }
     let mut disk = None;
     let mut cluster = Setup::nodes(1)
         .set("node.disk_reserve_bytes", 48 << 20)
