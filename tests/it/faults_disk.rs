@@ -41,8 +41,9 @@ async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
     workload.progress(20).await;
 
     ground.cluster.transfer_leader(0).await;
+    disk.fill(RESERVE_MIB * 1024 / 4);
     coverage.injected(kinds[0]);
-    fill_until_not_ready(&ground, &disk).await;
+    not_ready(&ground, "disk").await;
     let full = ground.cluster.nodes[1].client(ground.publisher.token());
     let refused = full.publish(&Package::new("no-room", "1.0.0")).await;
     refused.expect_status(503);
@@ -54,10 +55,9 @@ async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
     ground.heals(3).await;
 
     ground.cluster.transfer_leader(1).await;
+    disk.fill(RESERVE_MIB * 1024 * 3 / 4);
     coverage.injected(kinds[1]);
     let elsewhere = wait_for_within("another leads", Duration::from_secs(20), async || {
-        // The node can free more than the reserve before it notices, so one fill is not enough.
-        disk.fill(RESERVE_MIB * 1024 * 3 / 4);
         Some(ground.cluster.leader().await).filter(|leader| *leader != 1)
     });
     elsewhere.await;
@@ -84,12 +84,11 @@ async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
     coverage.finish();
 }
 
-async fn fill_until_not_ready(ground: &Ground, disk: &SmallDisk) {
+async fn not_ready(ground: &Ground, why: &str) {
     let node = &ground.cluster.nodes[1];
     wait_until_within("it is not ready", Duration::from_secs(10), async || {
-        disk.fill(RESERVE_MIB * 1024 / 4);
         let answer = node.ops_client().get("/readyz").await;
-        answer.status == 503 && answer.text().contains("disk")
+        answer.status == 503 && answer.text().contains(why)
     })
     .await;
 }

@@ -57,6 +57,7 @@ mod imported_versions;
 mod joint_publishes;
 mod kill_points;
 mod killing_nodes;
+mod lab;
 mod laptop;
 mod leaving;
 mod load_balancers;

@@ -5,16 +5,25 @@ use std::io::Read;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use rustix::fs::{FallocateFlags, fallocate, fstatvfs};
+use rustix::io::Errno;
 
 /// Suffix of the image. Its name begins with `ck<process id>`, so that a later run can see which process created it.
 const SUFFIX: &str = ".disk";
-/// Maximum number of attempts to fill the disk, because the node writes to it at the same time.
-const FILLS_MAX: usize = 20;
+const FILLER: &str = "filler";
+/// Much shorter than the 500 ms between a node's checks of its disk.
+const GROW_INTERVAL: Duration = Duration::from_millis(5);
 
 #[derive(Debug)]
 pub struct SmallDisk {
     place: PathBuf,
     image: PathBuf,
+    filler: Arc<Mutex<Option<Filler>>>,
 }
 
 impl SmallDisk {
@@ -28,30 +37,25 @@ impl SmallDisk {
         file.set_len(megabytes * 1024 * 1024).expect("an image can be sparse");
         run("mkfs.ext4", &["-q", "-m", "0", "-F", &text(&image)]);
         run("mount", &["-o", "loop", &text(&image), &text(place)]);
-        SmallDisk { place: place.to_owned(), image }
+        SmallDisk { place: place.to_owned(), image, filler: Arc::default() }
     }
 
-    /// Uses up all free space except for about `kilobytes`. A later call with a lower number uses up more.
+    /// Leaves at most `kilobytes` free, until [`SmallDisk::free`]. Space that a node frees in the meantime is used up, too: RocksDB
+    /// reserves 70 MiB for its first write-ahead log, and returns most of that when it begins the next one.
     pub fn fill(&self, kilobytes: u64) {
-        for _ in 0..FILLS_MAX {
-            let free = self.free_kilobytes();
-            if free <= kilobytes {
-                return;
-            }
-            let take = free - kilobytes;
-            let number = fs::read_dir(&self.place).map_or(0, Iterator::count);
-            let filler = self.place.join(format!("filler-{number}"));
-            let filled = Command::new("fallocate")
-                .args(["-l", &format!("{take}K")])
-                .arg(filler)
-                .output()
-                .expect("fallocate is installed");
-            // The node writes at the same time, so there may be less free space than measured above.
-            if filled.status.success() {
-                return;
-            }
+        let file = File::options().create(true).append(true).open(self.place.join(FILLER));
+        let filler = Filler { file: file.expect("the disk is mounted"), kilobytes };
+
+        let mut current = self.filler.lock();
+        filler.grow();
+        if current.replace(filler).is_none() {
+            let shared = self.filler.clone();
+            thread::spawn(move || {
+                while shared.lock().as_ref().map(Filler::grow).is_some() {
+                    thread::sleep(GROW_INTERVAL);
+                }
+            });
         }
-        panic!("{} cannot be filled", self.place.display());
     }
 
     /// Blocks every call that changes the file system, until the result is dropped.
@@ -70,32 +74,48 @@ impl SmallDisk {
 
     /// Frees the space again.
     pub fn free(&self) {
-        let entries = fs::read_dir(&self.place).expect("the disk is mounted");
-        for entry in entries.flatten() {
-            if entry.file_name().to_string_lossy().starts_with("filler-") {
-                fs::remove_file(entry.path()).expect("a filler can go");
-            }
-        }
+        let filler = self.filler.lock().take().expect("the disk was filled");
+        filler.file.set_len(0).expect("the filler can shrink");
     }
 
     pub fn free_kilobytes(&self) -> u64 {
-        let output = Command::new("df")
-            .args(["--output=avail", "-k"])
-            .arg(&self.place)
-            .output()
-            .expect("df is installed");
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        let free = text.lines().nth(1).and_then(|line| line.trim().parse().ok());
-        free.expect("df prints a number")
+        free_kilobytes(&File::open(&self.place).expect("the disk is mounted"))
     }
 }
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
+        self.filler.lock().take();
         // Unmount lazily, because a process that is being killed may still have a file open.
         let _ = Command::new("umount").arg("-l").arg(&self.place).output();
         let _ = fs::remove_file(&self.image);
     }
+}
+
+/// A file that takes all free space of its disk except for `kilobytes`.
+#[derive(Debug)]
+struct Filler {
+    file: File,
+    kilobytes: u64,
+}
+
+impl Filler {
+    fn grow(&self) {
+        let excess = free_kilobytes(&self.file).saturating_sub(self.kilobytes);
+        if excess == 0 {
+            return;
+        }
+
+        let end = self.file.metadata().expect("the filler is open").len();
+        let grown = fallocate(&self.file, FallocateFlags::empty(), end, excess * 1024);
+        // A node that writes at the same time may have taken the rest.
+        assert!(matches!(grown, Ok(()) | Err(Errno::NOSPC)), "cannot fill the disk: {grown:?}");
+    }
+}
+
+fn free_kilobytes(file: &File) -> u64 {
+    let disk = fstatvfs(file).expect("the file is on a disk");
+    disk.f_bavail * disk.f_frsize / 1024
 }
 
 /// A freeze that lasts until it is dropped.
