@@ -1,6 +1,9 @@
 //! The disks and networks that the fault tests rely on.
 
 use std::fs;
+use std::net::Ipv4Addr;
+use std::process::Command;
+use std::thread;
 
 use cratekeeper_tests::lab::{self, SmallDisk};
 use cratekeeper_tests::{Scratch, wait_until};
@@ -26,4 +29,31 @@ async fn a_disk_stays_full_until_the_test_frees_it() {
         disk.free();
         wait_until("the disk is empty", async || disk.free_kilobytes() == empty).await;
     }
+}
+
+#[test]
+fn a_network_has_its_route_until_the_test_ends() {
+    if !lab::is_available() {
+        return;
+    }
+    let test = thread::spawn(|| {
+        let bridge = lab::bridge().unwrap();
+        let node = bridge.attach().address;
+        drop(bridge);
+        bridge_to(node).expect("requests would leave this machine")
+    });
+
+    let bridge = test.join().unwrap();
+    assert!(!ip(&["link"]).contains(&format!(" {bridge}:")), "{bridge} is left");
+}
+
+/// Looks up the route, and sends nothing.
+fn bridge_to(address: Ipv4Addr) -> Option<String> {
+    let route = ip(&["route", "get", &address.to_string()]);
+    route.split(' ').find(|word| word.starts_with("ck")).map(str::to_owned)
+}
+
+fn ip(arguments: &[&str]) -> String {
+    let output = Command::new("ip").args(arguments).output().expect("ip is installed");
+    String::from_utf8_lossy(&output.stdout).into_owned()
 }

@@ -1,5 +1,6 @@
 //! A network for containers on this machine: a bridge, and a network namespace with its own address for each container.
 
+use std::cell::RefCell;
 use std::fs;
 use std::net::Ipv4Addr;
 use std::process::Command;
@@ -14,6 +15,15 @@ static CHOOSING: Mutex<()> = Mutex::new(());
 /// The address range for benchmarks (RFC 2544). It contains nothing that a machine needs to reach.
 const NETWORK: [u8; 2] = [198, 18];
 const FIRST_HOST: u8 = 10;
+
+thread_local! {
+    /// The bridges of the test on this thread. They must outlive its runtime, because tasks keep running after a panic. Without the
+    /// bridge, their requests would leave this machine by its default route.
+    static INTERFACES: RefCell<Vec<Interface>> = const { RefCell::new(Vec::new()) };
+}
+
+/// The name of an interface, which is deleted when this is dropped.
+struct Interface(String);
 
 #[derive(Debug)]
 pub struct Bridge {
@@ -32,7 +42,7 @@ pub struct Namespace {
 }
 
 impl Bridge {
-    /// Creates a bridge. Requires root.
+    /// Creates a bridge that exists until the calling thread ends. Requires root.
     pub(crate) fn new() -> Bridge {
         let choosing = CHOOSING.lock();
         let taken = ip(&["-o", "-4", "address"]);
@@ -43,6 +53,7 @@ impl Bridge {
         let bridge =
             Bridge { name: name(std::process::id(), "b"), third, hosts: AtomicU8::new(FIRST_HOST) };
         ip(&["link", "add", &bridge.name, "type", "bridge"]);
+        INTERFACES.with_borrow_mut(|all| all.push(Interface(bridge.name.clone())));
         let address = format!("{}/24", bridge.gateway());
         ip(&["address", "add", &address, "dev", &bridge.name]);
         drop(choosing);
@@ -113,9 +124,9 @@ impl Drop for Namespace {
     }
 }
 
-impl Drop for Bridge {
+impl Drop for Interface {
     fn drop(&mut self) {
-        try_ip(&["link", "delete", &self.name]);
+        try_ip(&["link", "delete", &self.0]);
     }
 }
 
