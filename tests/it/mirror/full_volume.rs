@@ -1,7 +1,7 @@
 //! Mirrors on a volume that is smaller than what builds download.
 
 use bytes::Bytes;
-use cratekeeper_tests::lab::SmallDisk;
+use cratekeeper_tests::lab::{SmallDisk, is_available};
 use cratekeeper_tests::{
     Cluster, ImageContent, ImageUpstream, Package, PypiUpstream, PythonFile, Reply, S3Server,
     Scratch, Setup, Upstream, Wheel, mirrored_crate_path, wait_until,
@@ -26,6 +26,9 @@ struct SmallRegistry {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn public_downloads_never_fill_the_volume() {
+    if !is_available() {
+        return;
+    }
     copies_leave_free_space(Setup::nodes(1), Scratch::new()).await;
 }
 
@@ -62,6 +65,9 @@ pub(crate) async fn copies_leave_free_space(setup: Setup, scratch: Scratch) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn temporary_files_never_fill_the_volume() {
+    if !is_available() {
+        return;
+    }
     let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let registry = SmallRegistry::start(Setup::nodes(1).store(s3.store()), scratch, false).await;
