@@ -7,9 +7,13 @@ use std::sync::OnceLock;
 
 use crate::cargo::Outcome;
 
-/// With these variables, the program ignores the developer's stored login and the machine's cloud role, so no test can reach a real service.
-pub(crate) const ISOLATION: [(&str, &str); 2] =
-    [("CRATEKEEPER_NO_LOGIN", "1"), ("AWS_EC2_METADATA_DISABLED", "true")];
+/// Makes a program ignore the developer's stored login and proxy, and the machine's cloud role, so no test can reach a real service.
+pub(crate) fn isolate(command: &mut Command) {
+    command.env("CRATEKEEPER_NO_LOGIN", "1").env("AWS_EC2_METADATA_DISABLED", "true");
+    for name in ["http_proxy", "https_proxy", "all_proxy", "no_proxy"] {
+        command.env_remove(name).env_remove(name.to_uppercase());
+    }
+}
 
 /// The `cratekeeper` to test: `CRATEKEEPER_BIN`, or the one that cargo has built for the tests.
 pub fn cratekeeper() -> PathBuf {

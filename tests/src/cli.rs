@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use tokio::process::Command;
 
-use crate::binary::{ISOLATION, cratekeeper};
+use crate::binary::{cratekeeper, isolate};
 use crate::cargo::{Cargo, Outcome};
 
 /// The first arguments of a command: a text that is split at spaces, or a list that is passed as it is.
@@ -61,7 +61,8 @@ impl Cli {
     /// Runs another program, such as an older release.
     pub fn of(program: impl AsRef<OsStr>) -> Cli {
         let mut command = Box::new(Command::new(program));
-        command.envs(ISOLATION).stdin(Stdio::null()).kill_on_drop(true);
+        isolate(command.as_std_mut());
+        command.stdin(Stdio::null()).kill_on_drop(true);
         Cli { command, last_arguments: Vec::new() }
     }
 

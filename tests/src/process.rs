@@ -7,7 +7,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{OnceLock, mpsc};
 use std::time::{Duration, Instant};
 
-use crate::binary::ISOLATION;
+use crate::binary::isolate;
 use crate::wait::wait_for_within;
 
 /// The log of a very busy node may never be idle.
@@ -49,10 +49,10 @@ impl Process {
             .args(["--pdeathsig", "KILL", "--"])
             .arg(program)
             .args(arguments)
-            .envs(ISOLATION)
             .stdin(Stdio::null())
             .stdout(output)
             .stderr(errors);
+        isolate(&mut command);
         Process { name: name.to_owned(), child: spawn(command) }
     }
 
