@@ -1,17 +1,15 @@
 //! A network for containers on this machine: a bridge, and a network namespace with its own address for each container.
 
 use std::cell::RefCell;
-use std::fs;
+use std::fs::{self, File};
 use std::net::Ipv4Addr;
 use std::process::Command;
 use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 
-use parking_lot::Mutex;
-
 /// Number of the next interface. Names of interfaces are short, and several tests or runs may have networks at the same time.
 static NUMBER: AtomicU32 = AtomicU32::new(0);
-/// Held while a bridge chooses its network, so that two tests never choose the same one.
-static CHOOSING: Mutex<()> = Mutex::new(());
+/// Locked while a bridge chooses its network, so that two tests never choose the same one, even in different processes.
+const CHOOSING: &str = "/run/cratekeeper-bridges.lock";
 /// The address range for benchmarks (RFC 2544). It contains nothing that a machine needs to reach.
 const NETWORK: [u8; 2] = [198, 18];
 const FIRST_HOST: u8 = 10;
@@ -22,7 +20,7 @@ thread_local! {
     static INTERFACES: RefCell<Vec<Interface>> = const { RefCell::new(Vec::new()) };
 }
 
-/// The name of an interface, which is deleted when this is dropped.
+/// Deletes the interface with this name when it is dropped.
 struct Interface(String);
 
 #[derive(Debug)]
@@ -44,7 +42,8 @@ pub struct Namespace {
 impl Bridge {
     /// Creates a bridge that exists until the calling thread ends. Requires root.
     pub(crate) fn new() -> Bridge {
-        let choosing = CHOOSING.lock();
+        let choosing = File::create(CHOOSING).expect("root can write to /run");
+        choosing.lock().expect("a file can be locked");
         let taken = ip(&["-o", "-4", "address"]);
         let third = (0..=u8::MAX)
             .map(|offset| offset.wrapping_add(std::process::id().to_le_bytes()[0]))

@@ -1,5 +1,5 @@
 //! Real containers without a daemon. buildah builds the image of Cratekeeper; podman and runc run it as root, in a separate
-//! network. Dropping [`Containers`] removes everything. The next test removes what a killed test left behind.
+//! network. Dropping [`Containers`] removes them and their files. The next test removes what a killed test left behind.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -32,7 +32,7 @@ impl Containers {
         require_containers(&PROGRAMS)
     }
 
-    /// Creates a network, a name server and the image of Cratekeeper.
+    /// Creates a network, a name server and the image of Cratekeeper. Call it on the thread of the test, whose end removes the network.
     pub async fn start() -> Containers {
         static NUMBER: AtomicU32 = AtomicU32::new(0);
         let all = work_dir().join("containers");

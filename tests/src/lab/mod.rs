@@ -36,7 +36,7 @@ pub fn is_available() -> bool {
 }
 
 /// Creates a network for the nodes of a test, and removes what killed runs left behind. If that is impossible here,
-/// skips the test and returns `None`.
+/// skips the test and returns `None`. Call it on the thread of the test, whose end removes the network.
 pub fn bridge() -> Option<Bridge> {
     if !is_available() {
         return None;
