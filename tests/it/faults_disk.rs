@@ -43,7 +43,7 @@ async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
     ground.cluster.transfer_leader(0).await;
     disk.fill(RESERVE_MIB * 1024 / 4);
     coverage.injected(kinds[0]);
-    not_ready(&ground, "disk").await;
+    wait_until_not_ready(&ground).await;
     let full = ground.cluster.nodes[1].client(ground.publisher.token());
     let refused = full.publish(&Package::new("no-room", "1.0.0")).await;
     refused.expect_status(503);
@@ -84,11 +84,11 @@ async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
     coverage.finish();
 }
 
-async fn not_ready(ground: &Ground, why: &str) {
+async fn wait_until_not_ready(ground: &Ground) {
     let node = &ground.cluster.nodes[1];
     wait_until_within("it is not ready", Duration::from_secs(10), async || {
         let answer = node.ops_client().get("/readyz").await;
-        answer.status == 503 && answer.text().contains(why)
+        answer.status == 503 && answer.text().contains("disk")
     })
     .await;
 }

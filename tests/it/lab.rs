@@ -1,6 +1,6 @@
 //! The disks and networks that the fault tests rely on.
 
-use std::fs;
+use std::fs::{self, File};
 use std::net::Ipv4Addr;
 use std::process::Command;
 use std::thread;
@@ -16,15 +16,20 @@ async fn a_disk_stays_full_until_the_test_frees_it() {
     let scratch = Scratch::new();
     let volume = scratch.path().join("volume");
     let disk = SmallDisk::mount(&volume, 64);
+    let log = volume.join("log");
     let empty = disk.free_kilobytes();
 
     for kilobytes in [4096, 0] {
-        fs::write(volume.join("log"), vec![7; 16 << 20]).unwrap();
-        disk.fill(kilobytes);
-        assert!((kilobytes / 2..=kilobytes).contains(&disk.free_kilobytes()));
+        let is_full = async || (kilobytes / 2..=kilobytes).contains(&disk.free_kilobytes());
+        fs::write(&log, vec![7; 16 << 20]).unwrap();
+        // The free space is imprecise while the kernel writes data back.
+        File::open(&log).unwrap().sync_all().unwrap();
 
-        fs::remove_file(volume.join("log")).unwrap();
-        wait_until("the disk is full again", async || disk.free_kilobytes() <= kilobytes).await;
+        disk.fill(kilobytes);
+        assert!(is_full().await, "{} KiB are free", disk.free_kilobytes());
+
+        fs::remove_file(&log).unwrap();
+        wait_until("the disk is full again", is_full).await;
 
         disk.free();
         wait_until("the disk is empty", async || disk.free_kilobytes() == empty).await;
@@ -32,7 +37,7 @@ async fn a_disk_stays_full_until_the_test_frees_it() {
 }
 
 #[test]
-fn a_network_has_its_route_until_the_test_ends() {
+fn a_bridge_exists_until_its_thread_ends() {
     if !lab::is_available() {
         return;
     }
@@ -55,5 +60,6 @@ fn bridge_to(address: Ipv4Addr) -> Option<String> {
 
 fn ip(arguments: &[&str]) -> String {
     let output = Command::new("ip").args(arguments).output().expect("ip is installed");
+    assert!(output.status.success(), "ip {arguments:?}: {output:?}");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }

@@ -40,8 +40,10 @@ impl SmallDisk {
         SmallDisk { place: place.to_owned(), image, filler: Arc::default() }
     }
 
-    /// Leaves at most `kilobytes` free, until [`SmallDisk::free`]. Space that a node frees in the meantime is used up, too: RocksDB
-    /// reserves 70 MiB for its first write-ahead log, and returns most of that when it begins the next one.
+    /// Uses up all free space except for `kilobytes`. A later call can lower that number.
+    ///
+    /// Until [`SmallDisk::free`], it also takes what a node frees, because RocksDB can release a write-ahead log of 70 MiB at any time.
+    /// A node that needs this space again, as after a snapshot or a restart, then has less.
     pub fn fill(&self, kilobytes: u64) {
         let file = File::options().create(true).append(true).open(self.place.join(FILLER));
         let filler = Filler { file: file.expect("the disk is mounted"), kilobytes };
@@ -58,8 +60,11 @@ impl SmallDisk {
         }
     }
 
-    /// Blocks every call that changes the file system, until the result is dropped.
+    /// Blocks every call that changes the file system, until the result is dropped. Never combine this with [`SmallDisk::fill`],
+    /// which would block the process of the tests for good.
     pub fn freeze(&self) -> DiskFreeze {
+        assert!(self.filler.lock().is_none(), "a filled disk cannot be frozen");
+
         // Blocked processes cannot be killed. So this shell thaws the disk when its input closes, even if the tests die.
         let script = r#"trap '' HUP TERM PIPE; mountpoint -q "$0" && fsfreeze -f "$0" || exit; echo; read -r _; fsfreeze -u "$0""#;
         let mut command = Command::new("sh");
@@ -72,7 +77,7 @@ impl SmallDisk {
         freeze
     }
 
-    /// Frees the space again.
+    /// Undoes [`SmallDisk::fill`].
     pub fn free(&self) {
         let filler = self.filler.lock().take().expect("the disk was filled");
         filler.file.set_len(0).expect("the filler can shrink");
