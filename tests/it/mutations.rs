@@ -37,7 +37,7 @@ use std::time::{Duration, Instant};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_faults::MUTATIONS;
 use cratekeeper_tests::{
-    Cluster, Scratch, Setup, figure, mutated_cratekeeper, mutated_simulate, older_release,
+    Cluster, Scratch, Setup, figure, lab, mutated_cratekeeper, mutated_simulate, older_release,
 };
 use futures::StreamExt;
 use futures::future::LocalBoxFuture;
@@ -161,6 +161,8 @@ async fn every_mutation_is_caught() {
         detectors
             .retain(|detector| detector.name == only || detector.mutations.iter().any(is_named));
         assert!(!detectors.is_empty(), "no mutation is called {only}");
+    } else if !lab::is_available() {
+        return;
     }
     if let Ok(shard) = std::env::var("CRATEKEEPER_MUTATION_SHARD") {
         let numbers = shard.split_once('/').expect("a shard looks like 1/3");
