@@ -60,8 +60,8 @@ impl SmallDisk {
         }
     }
 
-    /// Blocks every call that changes the file system, until the result is dropped. Never combine this with [`SmallDisk::fill`],
-    /// which would block the process of the tests for good.
+    /// Blocks every call that changes the file system, until the result is dropped. Never combine this with [`SmallDisk::fill`]:
+    /// the test process would block permanently.
     pub fn freeze(&self) -> DiskFreeze {
         assert!(self.filler.lock().is_none(), "a filled disk cannot be frozen");
 
