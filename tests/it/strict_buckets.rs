@@ -26,7 +26,7 @@ const ISOLATION: [(&str, &str); 4] = [
 fn cli(arguments: &str, variables: Variables<'_>) -> Cli {
     let inherited = std::env::vars_os()
         .filter_map(|(name, _)| name.into_string().ok())
-        .filter(|name| name.starts_with("AWS_") || name.to_lowercase().ends_with("_proxy"));
+        .filter(|name| name.starts_with("AWS_"));
     Cli::of("env")
         .args(inherited.map(|name| format!("--unset={name}")))
         .args(ISOLATION.map(|(name, value)| format!("{name}={value}")))

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use cratekeeper_domain::Checksum;
 use cratekeeper_store::{Download, MemoryUse, S3Options, Store, StoreError};
 use cratekeeper_tests::lab::{FaultyStore, StoreFault};
-use cratekeeper_tests::{S3Server, Scratch, figure};
+use cratekeeper_tests::{Cli, S3Server, Scratch, figure};
 use futures::TryStreamExt;
 
 const TIMEOUT: Duration = Duration::from_secs(4);
@@ -53,7 +53,7 @@ impl Bucket {
         let key = format!("{prefix}/{}/{name}.crate", &name[..2]);
         let signed = format!("aws:amz:{}:s3", self.s3.region());
         let file = self.upload(bytes);
-        let status = tokio::process::Command::new("curl")
+        Cli::of("curl")
             .args(["--silent", "--show-error", "--fail", "--aws-sigv4", &signed])
             .args(["--user", &format!("{}:{}", self.s3.key_id(), self.s3.secret())])
             .args(["--header", "x-amz-content-sha256: UNSIGNED-PAYLOAD"])
@@ -61,9 +61,8 @@ impl Bucket {
             .arg("--upload-file")
             .arg(file)
             .arg(format!("{}/{}/{key}", self.s3.endpoint(), self.s3.bucket()))
-            .status()
+            .ok()
             .await;
-        assert!(status.expect("curl starts").success(), "the object is replaced");
     }
 }
 
@@ -245,7 +244,8 @@ async fn a_presigned_url_returns_the_tarball() {
     let Ok(Download::Redirect(address)) = store.get(&checksum, MemoryUse::Bypassed).await else {
         panic!("a redirect was configured");
     };
-    let answer = reqwest::get(address).await.expect("the server answers");
+    let http = reqwest::Client::builder().no_proxy().build().expect("a client");
+    let answer = http.get(address).send().await.expect("the server answers");
     assert_eq!(answer.status(), 200);
     assert_eq!(answer.headers()["content-type"], "application/gzip");
     assert!(!answer.headers().contains_key("content-encoding"));

@@ -3,7 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use cratekeeper_tests::{Cli, Scratch, Setup, workspace};
+use cratekeeper_tests::{Scratch, Setup, workspace};
+use tokio::process::Command;
 
 const SBOM: &str = "cratekeeper.cdx.json";
 
@@ -39,9 +40,12 @@ async fn the_files_of_the_cli_omit_the_crates_of_nodes() {
 
 /// Returns the SBOM and the notices.
 async fn write_licenses(folder: &Path, options: &[&str]) -> (String, String) {
-    let script = Cli::of(workspace().join("scripts/write-licenses"));
+    // cargo may download crates, so the script needs the developer's proxy, which `Cli` removes.
+    let mut script = Command::new(workspace().join("scripts/write-licenses"));
     // Many CI jobs set this variable.
-    script.arg(folder).args(options).env("CARGO_TERM_COLOR", "always").ok().await;
+    script.arg(folder).args(options).env("CARGO_TERM_COLOR", "always");
+    let output = script.output().await.expect("the script starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 
     let read =
         |name| String::from_utf8_lossy(&fs::read(folder.join(name)).expect(name)).into_owned();
