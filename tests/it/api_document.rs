@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{
-    Answer, Client, Cluster, IdentityProvider, NO_TOKEN, Package, Setup, Tar, Upstream,
+    Answer, Client, Cluster, IdentityProvider, NAMED_URL, NO_TOKEN, Package, Setup, Tar, Upstream,
     WebhookReceiver, complaints, cratekeeper, figure, mirroring_crates, workspace,
 };
 use reqwest::Method;
@@ -23,7 +23,7 @@ async fn every_operation_matches_the_openapi_document() {
     let gitlab = IdentityProvider::start().await;
     let receiver = WebhookReceiver::start().await;
     let setup = mirroring_crates(2, &upstream)
-        .public()
+        .with_docs_host()
         .set("issuer.gitlab", gitlab.issuer_settings())
         .set("webhook.ci", receiver.settings())
         .set("packages.formats", vec!["image", "npm"]);
@@ -39,13 +39,13 @@ async fn every_operation_matches_the_openapi_document() {
     audits::audits(&mut calls).await;
     access::people(&mut calls).await;
     access::namespaces(&mut calls).await;
-    access::jobs(&mut calls, &gitlab, &cluster.public_url).await;
+    access::jobs(&mut calls, &gitlab, NAMED_URL).await;
     mirrors(&mut calls, &upstream).await;
     public_bundles::public_bundles(&mut calls).await;
     policy(&mut calls).await;
     denials(&mut calls).await;
     retention_rules(&mut calls).await;
-    problems(&mut calls, &cluster.index()).await;
+    problems(&mut calls, &format!("sparse+{NAMED_URL}/index/")).await;
     removals(&mut calls).await;
     recalls(&mut calls).await;
     withdrawals(&mut calls).await;

@@ -52,6 +52,7 @@ async fn an_unreachable_registry_has_its_own_exit_code() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_use_the_token_of_cargo_and_name_what_is_missing() {
+    // One case is a read with an invalid token.
     let cluster = Setup::nodes(1).public().start().await;
     let index = format!("sparse+{}/index/", cluster.public_url);
     let list = ["account", "list", "--server", &cluster.public_url];

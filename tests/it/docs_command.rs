@@ -19,6 +19,7 @@ const DOCUMENTED_WITHIN: Duration = Duration::from_secs(180);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn documentation_links_between_private_crates() {
+    // With tokens, cargo would need a domain for the registry, as in the module `company`.
     let cluster = Setup::nodes(1).public().start().await;
     let (admin, cargo) = (cluster.admin(), cluster.cargo("alice"));
     let library = "\n[lib]\nname = \"metal\"\n";
@@ -101,6 +102,7 @@ async fn the_worker_documents_what_ci_has_not() {
         files.trust(&[&authority]);
         cluster.nodes[0].secure(&files, &authority.pem);
     };
+    // With tokens, cargo would need a domain for the registry, as in the module `company`.
     let cluster = Setup::nodes(1).public().start_with(prepare).await;
     let admin = cluster.admin();
     admin.create_account("docs", "publisher").await;

@@ -17,6 +17,7 @@ const ENCODINGS: [&str; 2] = ["gzip, deflate, br", "identity"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn documentation_appears_on_all_nodes() {
+    // A public registry shows documentation next to its pages. `own_host` tests the other kind.
     let cluster = Setup::nodes(3).public().start().await;
     let alice = cluster.admin().publisher("alice").await;
     for version in ["1.0.0", "1.1.0"] {

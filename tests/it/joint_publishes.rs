@@ -21,6 +21,7 @@ const CRATES: usize = 9;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_workspace_is_published_completely_or_not_at_all() {
+    // One dry run has no token, and cargo still needs the index.
     let cluster = Setup::nodes(1).public().start().await;
     let (alice, bob) = publishers(&cluster).await;
     let cargo = Cargo::new(&cluster.scratch, "alice", &cluster.index(), alice.token());

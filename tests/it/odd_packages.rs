@@ -7,9 +7,7 @@ mod npm;
 mod python;
 mod repeated_files;
 
-use cratekeeper_tests::{
-    Answer, Client, ClientNetwork, Cluster, Setup, serving_all_formats, wait_until,
-};
+use cratekeeper_tests::{Answer, Client, ClientNetwork, Cluster, serving_all_formats, wait_until};
 use serde_json::Value;
 
 use crate::imported_versions::Old;
@@ -24,11 +22,7 @@ struct Registry {
 
 impl Registry {
     async fn start() -> Registry {
-        Registry::start_with(serving_all_formats(1)).await
-    }
-
-    async fn start_with(setup: Setup) -> Registry {
-        let cluster = setup.start().await;
+        let cluster = serving_all_formats(1).start().await;
         let admin = cluster.admin();
         Registry { cluster, admin }
     }

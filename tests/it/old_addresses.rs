@@ -76,6 +76,7 @@ async fn start(setup: Setup) -> Cluster {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn old_addresses_serve_and_receive_all_formats() {
+    // Clients have no token, or one of the old product. The module `tokens` tests the default.
     let cluster = start(serving_all_formats(1).public()).await;
     publish_all(&cluster, "kit").await;
     unknown_tokens_count_as_no_token(&cluster).await;
@@ -209,6 +210,7 @@ async fn old_addresses_lead_to_public_packages() {
     let setup = serving_all_formats(1)
         .set("upstream.npm", npm.settings())
         .set("upstream.pypi", pypi.settings());
+    // Clients of the old addresses have no token of this registry.
     let cluster = start(setup.public()).await;
 
     let own = format!("{}/npm", cluster.public_url);

@@ -7,7 +7,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 const CLIENTS: usize = 1100;
-const REQUEST: &[u8] = b"HEAD /index/config.json HTTP/1.1\r\nhost: localhost\r\n\r\n";
 
 /// Starts one node with these limits, written as `soft:hard`.
 async fn node_with(limits: &str) -> Cluster {
@@ -15,13 +14,16 @@ async fn node_with(limits: &str) -> Cluster {
     let raised = Command::new("prlimit").args(["--pid", &this, "--nofile=4096:"]).status();
     assert!(raised.expect("prlimit starts").success(), "the clients need {CLIENTS} open files");
     let prlimit = ["prlimit".to_owned(), format!("--nofile={limits}")];
-    Setup::nodes(1).public().start_with(|cluster| cluster.nodes[0].start_through(&prlimit)).await
+    Setup::nodes(1).start_with(|cluster| cluster.nodes[0].start_through(&prlimit)).await
 }
 
 /// Reports whether the node answers a request before it closes the connection.
-async fn asks(connection: &mut TcpStream) -> bool {
+async fn asks(connection: &mut TcpStream, token: &str) -> bool {
+    let request = format!(
+        "HEAD /index/config.json HTTP/1.1\r\nhost: localhost\r\nauthorization: {token}\r\n\r\n"
+    );
     let mut answer = Vec::new();
-    let asked = connection.write_all(REQUEST).await.is_ok();
+    let asked = connection.write_all(request.as_bytes()).await.is_ok();
     while asked && !answer.ends_with(b"\r\n\r\n") {
         match connection.read_buf(&mut answer).await {
             Ok(0) | Err(_) => break,
@@ -37,7 +39,7 @@ async fn clients(cluster: &Cluster) -> Vec<TcpStream> {
     for client in 0..CLIENTS {
         let connected = TcpStream::connect(cluster.nodes[0].http).await;
         let mut connection = connected.expect("the node listens");
-        assert!(asks(&mut connection).await, "client {client} has no answer");
+        assert!(asks(&mut connection, &cluster.admin_token).await, "client {client} has no answer");
         clients.push(connection);
     }
     clients
@@ -62,7 +64,7 @@ async fn a_node_raises_its_soft_limit_of_open_files() {
     let mut clients = clients(&cluster).await;
     publishes(&cluster).await;
     for client in &mut clients {
-        assert!(asks(client).await, "a connection was closed");
+        assert!(asks(client, &cluster.admin_token).await, "a connection was closed");
     }
     let node = &cluster.nodes[0];
     assert_eq!(node.metric("process_max_fds").await, Some(4096.0));

@@ -274,6 +274,7 @@ async fn a_copy_that_is_seconds_old_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_left_by_a_lost_majority_serves_what_it_has() {
+    // Without a quorum, only reads that need no token continue.
     let mut cluster = Setup::nodes(3).quick_elections().public().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     kill_all(&mut cluster);

@@ -1,6 +1,6 @@
 //! Requests from clients other than cargo: update bots, scripts written for crates.io, Git, browsers and Nix.
 
-use cratekeeper_tests::{Cargo, Client, NO_TOKEN, Package, Setup, Visitor};
+use cratekeeper_tests::{Cargo, Client, NO_TOKEN, Package, Setup};
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -44,8 +44,8 @@ async fn index_paths_of_other_clients_lead_to_the_same_file() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_client_learns_why_it_is_refused() {
-    let cluster = Setup::nodes(1).public().start().await;
-    let visitor = Visitor::new(&cluster.public_url);
+    let cluster = Setup::nodes(1).start().await;
+    let visitor = cluster.visitor();
     for (path, status) in [("/crates/%FF", 400), ("/nowhere", 404), ("/search/", 200)] {
         let page = visitor.get(path).await;
         page.expect_status(status);
@@ -80,7 +80,7 @@ async fn every_client_learns_why_it_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn browsers_get_compressed_pages() {
-    let cluster = Setup::nodes(1).public().start().await;
+    let cluster = Setup::nodes(1).start().await;
     let admin = cluster.admin();
     for (path, encoding) in [
         ("/", Some("gzip")),
@@ -89,8 +89,7 @@ async fn browsers_get_compressed_pages() {
         ("/search?q=text", None),
     ] {
         let headers = [("accept", "text/html"), ("accept-encoding", "gzip, br")];
-        let answer = admin.try_send(Method::GET, path, None, &headers).await;
-        let answer = answer.expect("an answer").expect_ok(path);
+        let answer = admin.page_with(path, &headers).await.expect_ok(path);
         assert_eq!(answer.header("content-encoding"), encoding, "{path}");
     }
 }

@@ -23,7 +23,7 @@ mod tour;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Browser, Client, ENTER, NO_TOKEN, Package, Setup, Visitor, figure, wait_until, within,
+    Browser, Client, Cluster, ENTER, NO_TOKEN, Package, Setup, Visitor, figure, wait_until, within,
 };
 use reqwest::Method;
 
@@ -98,7 +98,7 @@ const LISTS: [[&str; 5]; 7] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_and_api_agree() {
-    let cluster = Setup::nodes(1).public().start().await;
+    let cluster = Setup::nodes(1).start().await;
     let (admin, index) = (cluster.admin(), cluster.index());
     let alice = admin.publisher("alice").await;
     let newest = Package::new("anvils", "1.10.0").depends_on("coal", "1", &index);
@@ -128,7 +128,7 @@ async fn pages_and_api_agree() {
     assert_eq!(Some(shown.matches("<li><time").count() + 2), events);
     assert_eq!(shown.matches(", the first version").count(), 1);
     changes_and_errors_agree(&visitor, &admin).await;
-    other_accounts_are_private(&visitor, &admin).await;
+    other_accounts_are_private(&cluster).await;
 }
 
 async fn changes_and_errors_agree(visitor: &Visitor, admin: &Client) {
@@ -160,12 +160,12 @@ async fn changes_and_errors_agree(visitor: &Visitor, admin: &Client) {
 }
 
 /// Only administrators may list accounts, so other visitors cannot find out whether one without crates exists.
-async fn other_accounts_are_private(visitor: &Visitor, admin: &Client) {
-    admin.publisher("bob").await;
+async fn other_accounts_are_private(cluster: &Cluster) {
+    cluster.admin().publisher("bob").await;
     let path = "/users/bob";
-    let shown = visitor.get(path).await.expect_ok(path).text();
+    let shown = cluster.visitor().get(path).await.expect_ok(path).text();
     assert!(shown.contains("publisher"), "{shown}");
-    let anyone = visitor.with_token(NO_TOKEN);
+    let anyone = cluster.reading_visitor().await;
     let there = anyone.get(path).await.expect_ok(path).text();
     let missing = anyone.get("/users/eve").await.text();
     assert_eq!(there.replace("bob", "eve"), missing);
@@ -181,6 +181,7 @@ fn links_after<'a>(html: &'a str, beginning: &str) -> Vec<&'a str> {
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_work_without_a_majority() {
     let setup = Setup::nodes(2).set("registry.token_trust_seconds", 3);
+    // Without a quorum, only reads that need no token continue.
     let mut cluster = setup.quick_elections().public().start().await;
     let alice = cluster.admin().publisher("alice").await;
     alice.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");

@@ -15,11 +15,12 @@ echo frame | uv pip compile --quiet --no-config --no-cache --generate-hashes --d
 GOMODCACHE=$HOME/modules GOPROXY=$GO go get example.net/Frame@v1.0.0
 BUNDLE_USER_CACHE=$HOME/first bundle lock";
 
+/// With `mirror.all`, Bundler sends a token for downloads only if the mirror's URL contains it.
 const INSTALL: &str = "set -e
 npm ci --no-audit --silent --registry $URL/npm/
 uv venv --quiet --no-config; uv pip sync --quiet --no-config --default-index $URL/pypi/simple/ requirements.txt
-GOPROXY=$URL/go go mod download
-bundle config set --local mirror.all $URL/gems; bundle install --quiet
+go mod download
+bundle config set --local mirror.all http://$BUNDLE_127__0__0__1@${URL#http://}/gems; bundle install --quiet
 ls node_modules/@kit .venv/lib/*/site-packages/*.dist-info go/pkg/mod/example.net gems/ruby/*/gems > /dev/null";
 
 #[tokio::test(flavor = "multi_thread")]
@@ -34,9 +35,7 @@ async fn prefetched_projects_build_without_upstreams() {
     gems.add(&Gem::new("left_pad", "1.0"));
     gems.add(&Gem::new("frame", "1.0").needs("old_pad", ">= 0"));
     gems.add(&Gem::new("old_pad", "1.0"));
-    // `go` sends no token without TLS.
     let setup = Setup::nodes(1)
-        .public()
         .set("packages.formats", vec!["npm", "pypi", "go", "gem"])
         .set("upstream.npm", npm.settings())
         .set("upstream.pypi", pypi.settings())
@@ -49,15 +48,14 @@ async fn prefetched_projects_build_without_upstreams() {
     };
     let urls = [npm.url(), pypi.url(), go.files.url(), gems.url()];
     let open = urls.iter().fold(network, |network, url| network.with(url));
-    let reaching = open.with(&pypi.files_url()).with(&cluster.public_url);
+    let reaching = open.with(&pypi.files_url()).with_login(&cluster).await;
     let alice = reaching.user("alice");
     alice.write("package.json", "{}");
     alice.write("go.mod", "module app\n\ngo 1.21\n");
     alice.write("Gemfile", format!("source '{}'\ngem 'frame'\n", gems.url()));
     let home = alice.home().display().to_string();
     let variables = [
-        ("URL", &*cluster.public_url),
-        ("NPM", &urls[0]),
+        ("NPM", urls[0].as_str()),
         ("PYPI", &pypi.simple()),
         ("GO", &urls[2]),
         ("GOSUMDB", &go.database()),

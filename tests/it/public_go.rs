@@ -15,10 +15,9 @@ use cratekeeper_tests::{ClientNetwork, Cluster, GoUpstream, PackageUser};
 /// Where clients find the database of [`GoUpstream`].
 const DATABASE: &str = "/go/sumdb/sum.example.net";
 
-/// A network in which `go` reaches only the registry. That must be public, because `go` sends no token without TLS.
+/// A network in which `go` reaches only the registry.
 pub(crate) struct Office {
     network: ClientNetwork,
-    proxy: String,
     database: String,
 }
 
@@ -26,11 +25,7 @@ impl Office {
     /// Returns `None` if `go` cannot run here.
     pub(crate) async fn open(cluster: &Cluster, upstream: &GoUpstream) -> Option<Office> {
         let network = ClientNetwork::new(&cluster.scratch, &["go"]).await?;
-        Some(Office {
-            network: network.with(&cluster.public_url),
-            proxy: format!("{}/go", cluster.public_url),
-            database: upstream.database(),
-        })
+        Some(Office { network: network.with_login(cluster).await, database: upstream.database() })
     }
 
     /// Returns a user with empty caches. The folder `app` has a module that imports the package `lib` of these modules, and requires nothing yet.
@@ -40,8 +35,7 @@ impl Office {
         let source = format!("package app\n{}", imports.collect::<String>());
         user.write("app/app.go", source);
         user.write("app/go.mod", "module example.com/acme/app\n\ngo 1.21\n");
-        user.with("GOPROXY", &self.proxy)
-            .with("GOSUMDB", &self.database)
+        user.with("GOSUMDB", &self.database)
             .with("GONOSUMDB", "example.com/acme")
             .with("GOFLAGS", "-mod=mod -modcacherw")
             .with("GOTOOLCHAIN", "local")

@@ -19,6 +19,7 @@ async fn rate_limits_are_disabled_by_default() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_limited_client_learns_when_to_retry() {
+    // Clients without a token are limited by their address.
     let cluster = Setup::nodes(1)
         .set("http.rate_limit_per_second", 1)
         .set("http.rate_limit_burst", 60)
@@ -64,6 +65,7 @@ async fn a_limited_client_learns_when_to_retry() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn trusted_proxies_can_identify_their_clients() {
+    // Only clients without a token are limited by their address.
     let cluster = Setup::nodes(1)
         .set("http.rate_limit_per_second", 1)
         .set("http.rate_limit_burst", 20)

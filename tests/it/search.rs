@@ -164,6 +164,7 @@ async fn a_team_lead_sees_who_uses_an_old_version() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_badge_shows_the_current_version() {
     let setup = Setup::nodes(1).set("packages.formats", vec!["npm"]);
+    // Other sites show badges, and cache them, only if they need no token.
     let cluster = setup.public().start().await;
     let alice = cluster.admin().publisher("alice").await;
     let visitor = Visitor::new(&cluster.public_url);

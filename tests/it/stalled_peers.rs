@@ -215,6 +215,7 @@ async fn a_restarted_node_is_ready_only_when_the_leader_reaches_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restarted_node_does_not_wait_for_a_leader_that_is_gone() {
+    // Without a quorum, only reads that need no token continue.
     let (mut cluster, gate) = gated_with(Setup::nodes(3).public(), false).await;
     publish_and_read(&cluster, 1, "kept").await;
     restart_out_of_reach(&mut cluster, &gate).await;

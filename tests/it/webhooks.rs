@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Client, Cluster, Package, Reply, Scratch, Setup, WebhookMessage,
+    BEFORE_FALLBACK, Client, Cluster, NAMED_URL, Package, Reply, Scratch, Setup, WebhookMessage,
     WebhookReceiver, Wheel, Workload, docs_archive, figure, wait_until, wait_until_within,
 };
 use reqwest::Method;
@@ -176,7 +176,7 @@ async fn webhooks_lose_no_event() {
 async fn the_next_leader_repeats_an_unanswered_event() {
     let receiver = WebhookReceiver::start().await;
     let setup = Setup::nodes(1).set("webhook.ci", receiver.settings());
-    let mut cluster = setup.public().start().await;
+    let mut cluster = setup.with_docs_host().start().await;
     unanswered_events_arrive_later(&mut cluster, &receiver).await;
 
     cluster.admin().store_docs("anvils/1.0.0", docs_archive(&[])).await.expect_ok("documentation");
@@ -306,7 +306,7 @@ async fn chats_get_a_release_in_one_message_and_teams_their_crates() {
         .set("webhook.chat", chat.chat_settings())
         .set("webhook.team", of_team)
         .set("webhook.builder", of_builder);
-    let cluster = setup.public().start().await;
+    let cluster = setup.with_docs_host().start().await;
     let admin = cluster.admin();
     let packages = ["anvils", "bolts"].map(|name| Package::new(name, "1.0.0"));
     release(&admin, &packages).await.expect_ok("a release");
@@ -316,7 +316,7 @@ async fn chats_get_a_release_in_one_message_and_teams_their_crates() {
         !chat.accepted().is_empty()
     })
     .await;
-    let link = |name| format!("<{}/crates/{name}/1.0.0|{name} 1.0.0>", cluster.public_url);
+    let link = |name| format!("<{NAMED_URL}/crates/{name}/1.0.0|{name} 1.0.0>");
     let line = format!("{}, {} published by admin", link("anvils"), link("bolts"));
     assert_eq!(chat.accepted()[0]["text"], line);
 

@@ -21,6 +21,7 @@ const UNIQUE_HEADERS: [&str; 3] = ["date", "x-request-id", "x-amz-request-id"];
 /// Longer than a node delays a publish while there is no leader.
 const TIMEOUT: Duration = Duration::from_secs(40);
 pub(crate) const JSON: &str = "application/json";
+pub(crate) const DOCS_HOST: &str = "docs.crates.example.test";
 pub const NO_TOKEN: &str = "";
 /// What publishers need.
 pub const PUBLISHER_SCOPES: [&str; 5] =
@@ -250,6 +251,13 @@ impl Client {
 
     pub async fn get(&self, path: &str) -> Answer {
         self.send(Method::GET, path, None).await
+    }
+
+    /// Like [`Client::get`], but requests rustdoc from the host of [`crate::Setup::with_docs_host`].
+    pub async fn fetch(&self, path: &str) -> Answer {
+        let host = path.starts_with("/docs/").then_some(("host", DOCS_HOST));
+        let sent = self.try_send(Method::GET, path, None, host.as_slice()).await;
+        sent.unwrap_or_else(|error| panic!("GET {}{path}: {error:?}", self.base))
     }
 
     /// Opens a web page, signed in with the token. Pages ignore the header `authorization`.

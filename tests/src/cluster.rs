@@ -15,7 +15,7 @@ use crate::bridge::Bridge;
 use crate::cargo::Cargo;
 use crate::certificates::Authority;
 use crate::cli::{Arguments, Cli};
-use crate::client::Client;
+use crate::client::{Client, DOCS_HOST};
 use crate::history::{Final, History, Promises, witness};
 use crate::lab::FakeClock;
 use crate::node::{CLUSTER_ID, Node, set, set_default};
@@ -23,6 +23,9 @@ use crate::process::signal_all;
 use crate::scratch::Scratch;
 use crate::visitor::Visitor;
 use crate::wait::{wait_for, wait_until};
+
+/// The public URL of [`Setup::with_docs_host`].
+pub const NAMED_URL: &str = "https://crates.example.test";
 
 /// Where the nodes store tarballs.
 #[derive(Debug, Clone)]
@@ -53,6 +56,7 @@ pub struct Setup {
     bridge: Option<Bridge>,
     has_quick_elections: bool,
     clocks_ahead_seconds: Option<i64>,
+    named_url: Option<String>,
 }
 
 impl Setup {
@@ -69,6 +73,7 @@ impl Setup {
             bridge: None,
             has_quick_elections: false,
             clocks_ahead_seconds: None,
+            named_url: None,
         }
     }
 
@@ -139,6 +144,14 @@ impl Setup {
     /// Lets everyone read without a token, for tests of that choice.
     pub fn public(self) -> Setup {
         self.set("registry.read_access", "public")
+    }
+
+    /// Gives rustdoc the host that it needs if reads require a token. [`Client::fetch`] reads there.
+    ///
+    /// The nodes get the public URL [`NAMED_URL`], as behind a load balancer that ends TLS. Tests still call them directly.
+    pub fn with_docs_host(mut self) -> Setup {
+        self.named_url = Some(NAMED_URL.to_owned());
+        self.set("docs.url", format!("https://{DOCS_HOST}"))
     }
 
     pub fn store(mut self, store: Store) -> Setup {
@@ -271,7 +284,7 @@ impl Cluster {
             balancer,
             admin_token,
             public_url: String::new(),
-            named_url: None,
+            named_url: setup.named_url,
             faults: setup.faults,
             settings,
             peer_authority,

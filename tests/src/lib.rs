@@ -101,7 +101,7 @@ pub use certificates::{Authority, CertificateFiles, Leaf};
 pub use ci_jobs::{github_job, gitlab_job};
 pub use cli::{Arguments, Cli};
 pub use client::{Answer, Client, NO_TOKEN, PUBLISHER_SCOPES, Publishable, Upload};
-pub use cluster::{Cluster, Setup, Store};
+pub use cluster::{Cluster, NAMED_URL, Setup, Store};
 pub use company::Company;
 pub use compose::{Compose, Service, interpolate};
 pub use container::{Container, ContainerSpec};

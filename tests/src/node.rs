@@ -27,7 +27,7 @@ const STOP_WITHIN: Duration = Duration::from_secs(45);
 
 pub(crate) const CLUSTER_ID: &str = "tests";
 
-/// It gets a certificate for peers, unless the test names one, or sets `peer.insecure` to either value.
+/// A node of a test. It gets a certificate for peers, unless the test names one, or sets `peer.insecure` to either value.
 #[derive(Debug)]
 pub struct Node {
     pub name: String,

@@ -1,9 +1,10 @@
 //! Clients of packages, such as pip and npm. Each user has an empty home directory. Their network contains only what a test adds, so no client
 //! can contact public hosts.
 
-use std::fs::{self, File};
+use std::fs::{self, File, Permissions};
 use std::net::{SocketAddr, TcpListener as StdTcpListener};
 use std::os::fd::AsFd;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -15,9 +16,12 @@ use tokio::task::JoinSet;
 
 use crate::binary::{tool_folders, work_dir};
 use crate::cargo::Outcome;
+use crate::certificates::{Authority, CertificateFiles, Leaf};
+use crate::cluster::Cluster;
 use crate::process::Process;
 use crate::scratch::Scratch;
 use crate::skip::{require_root, require_tools};
+use crate::tls_front::TlsFront;
 use crate::wait::wait_until;
 
 /// Time limit of a command. Only one that hangs takes longer.
@@ -30,6 +34,40 @@ pub struct ClientNetwork {
     holder: Process,
     root: PathBuf,
     relays: JoinSet<()>,
+    login: Option<Login>,
+}
+
+/// What users need to read from a registry.
+#[derive(Debug)]
+struct Login {
+    url: String,
+    token: String,
+    /// `go` sends no token without TLS.
+    tls: TlsFront,
+    ca_file: PathBuf,
+}
+
+impl Login {
+    fn configure(&self, user: PackageUser) -> PackageUser {
+        let Login { url, token, tls, ca_file } = self;
+        // Python's clients look for the host without its port.
+        let machines = [tls.url.trim_start_matches("https://"), "127.0.0.1"];
+        let netrc = machines.map(|it| format!("machine {it} login admin password {token}\n"));
+        let file = user.write(".netrc", netrc.concat());
+        fs::set_permissions(file, Permissions::from_mode(0o600)).expect("the file is ours");
+
+        user.write(".npmrc", format!("{}/:_authToken={token}\n", url.trim_start_matches("http:")));
+        let settings = format!(
+            "<settings><servers><server><id>acme</id><username>admin</username><password>{token}</password></server></servers>\
+             <mirrors><mirror><id>acme</id><mirrorOf>*</mirrorOf><url>{url}/maven/</url></mirror></mirrors></settings>"
+        );
+        user.write(".m2/settings.xml", settings);
+
+        user.with("URL", url)
+            .with("BUNDLE_127__0__0__1", &format!("admin:{token}"))
+            .with("GOPROXY", &format!("{}/go", tls.url))
+            .with("SSL_CERT_FILE", &ca_file.display().to_string())
+    }
 }
 
 impl ClientNetwork {
@@ -45,8 +83,8 @@ impl ClientNetwork {
             ["--net", "sleep", "infinity"],
             &scratch.log("clients"),
         );
-        let network =
-            ClientNetwork { holder, root: scratch.path().join("clients"), relays: JoinSet::new() };
+        let root = scratch.path().join("clients");
+        let network = ClientNetwork { holder, root, relays: JoinSet::new(), login: None };
         let (own, inside) = (Path::new("/proc/self/ns/net"), network.path());
         wait_until("a new network", async || {
             let inside = fs::read_link(&inside);
@@ -73,6 +111,22 @@ impl ClientNetwork {
         self
     }
 
+    /// Lets the clients reach the registry, and gives each new user the administrator's token for npm, pip, uv, Maven, Bundler and `go`.
+    ///
+    /// Users also get `$URL`, a `GOPROXY` with TLS, and the registry as the mirror in `.m2/settings.xml`.
+    pub async fn with_login(self, cluster: &Cluster) -> ClientNetwork {
+        let authority = Authority::new("clients");
+        let files = CertificateFiles::in_directory(&self.root.with_extension("tls"));
+        files.issue(&Leaf::of("127.0.0.1"), &authority);
+        files.trust(&[&authority]);
+
+        let (url, token) = (cluster.public_url.clone(), cluster.admin_token.clone());
+        let tls = TlsFront::start(&url, &files).await;
+        let mut network = self.with(&url).with(&tls.url);
+        network.login = Some(Login { url, token, tls, ca_file: files.ca });
+        network
+    }
+
     fn listen_inside(&self, address: SocketAddr) -> TcpListener {
         let namespace = File::open(self.path()).expect("the network exists");
         // Only this thread enters the network, and then ends. The socket stays there.
@@ -87,15 +141,19 @@ impl ClientNetwork {
         TcpListener::from_std(listener).expect("the listener does not block")
     }
 
-    /// Adds a user with an empty home directory.
+    /// Adds a user. The home directory is empty, except for the files of [`ClientNetwork::with_login`].
     pub fn user(&self, name: &str) -> PackageUser {
         let home = self.root.join(name);
         fs::create_dir_all(&home).expect("the test's directory is writable");
-        PackageUser {
+        let user = PackageUser {
             network: self.path(),
             home,
             // Otherwise, npm looks for its own newest release, at the public registry.
             variables: vec![("npm_config_update_notifier".to_owned(), "false".to_owned())],
+        };
+        match &self.login {
+            Some(login) => login.configure(user),
+            None => user,
         }
     }
 }

@@ -108,8 +108,7 @@ async fn a_recall_names_what_it_lacks_and_nothing_hidden() {
     let osv = OsvDatabase::start().await;
     osv.add(OsvReport::malware("MAL-2026-1", "@acme/ui", &[]));
     osv.fail_for("Debian");
-    let closed = Setup::nodes(1);
-    let mut registry = Registry::start_on(closed, osv).await;
+    let mut registry = Registry::start_on(Setup::nodes(1), osv).await;
     let admin = registry.cluster.admin();
     admin.publisher("alice").await;
     let bob = admin.publisher_of_everything("bob").await;

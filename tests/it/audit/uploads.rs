@@ -12,8 +12,7 @@ const CARGO_LOCK: &str = "version = 4\n[[package]]\nname = \"app\"\nversion = \"
 
 #[tokio::test]
 async fn an_upload_replaces_only_the_publishers_list_of_its_platforms() {
-    let closed = Setup::nodes(1);
-    let registry = Registry::start_with(closed).await;
+    let registry = Registry::start_with(Setup::nodes(1)).await;
     let (first, second) = (image_of(&[("a", "1")]), image_of(&[("a", "2")]));
     let index = ImageContent::index(vec![first.clone(), second.clone()]);
     registry.push("shop/api", "1.4", &index).await;

@@ -138,9 +138,7 @@ impl Upstreams {
 
     pub(super) fn setup(&self, change: impl Fn(Table) -> Table) -> Setup {
         let formats = vec!["npm", "pypi", "maven", "go", "gem", "image"];
-        // `go` sends no token without TLS.
         Setup::nodes(1)
-            .public()
             .set("packages.formats", formats)
             .set("upstream.npm", change(self.npm.settings()))
             .set("upstream.pypi", change(self.pypi.settings()))
@@ -166,9 +164,10 @@ impl Upstreams {
     pub(super) async fn install(&self, cluster: &Cluster) -> Option<()> {
         let programs = ["npm", "uv", "mvn", "javac", "go", "bundle"];
         let created = ClientNetwork::new(&cluster.scratch, &programs).await?;
-        let network = created.with(&cluster.public_url);
+        let network = created.with_login(cluster).await;
         let skopeo = PROGRAMS.iter().find(|program| program.name == "skopeo")?;
         let puller = skopeo.user(&skopeo.path()?, &cluster.scratch, "alice", cluster.host());
+        succeeded("a login", &puller.login("admin", &cluster.admin_token).await);
         let user = self.user(&network, &cluster.public_url);
         let builds = BUILDS.map(async |(command, expected)| {
             assert_eq!(user.ok(command).await.stdout, expected, "{command}");
@@ -185,18 +184,13 @@ impl Upstreams {
         let user = network.user("alice");
         let manifest = json!({"dependencies": {"@kit/frame": "^2"}});
         user.write("package.json", manifest.to_string());
-        let mirror = format!("<id>acme</id><mirrorOf>*</mirrorOf><url>{url}/maven/</url>");
-        let settings = format!("<settings><mirrors><mirror>{mirror}</mirror></mirrors></settings>");
-        user.write(".m2/settings.xml", settings);
         let pom = MavenUpstream::pom("com.acme:app:1.0", &["org.example:lib:[1.0,2.0)"]);
         user.write("pom.xml", pom);
         user.write("app/go.mod", "module app\n");
         user.write("Gemfile", format!("source '{url}/gems'\ngem 'frame'\n"));
         let home = user.home().display().to_string();
         let java = format!("-Duser.home={home} -XX:TieredStopAtLevel=1");
-        user.with("URL", url)
-            .with("JAVA_TOOL_OPTIONS", &java)
-            .with("GOPROXY", &format!("{url}/go"))
+        user.with("JAVA_TOOL_OPTIONS", &java)
             .with("GOSUMDB", &self.go.database())
             .with("GOFLAGS", "-mod=mod -modcacherw")
             .with("GOTOOLCHAIN", "local")

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Answer, Cargo, Client, Cluster, Gem, NO_TOKEN, NpmPackage, OsvDatabase, OsvReport, Package,
-    Upstream, UpstreamFault, Wheel, ago, small_index, wait_until,
+    Answer, Cargo, Cluster, Gem, NpmPackage, OsvDatabase, OsvReport, Package, Upstream,
+    UpstreamFault, Wheel, ago, small_index, wait_until,
 };
 use futures::{StreamExt, stream};
 use toml::Table;
@@ -124,6 +124,7 @@ async fn first_answers(
     let builds = async {
         let index = format!("sparse+{}/upstream/crates-io/index/", recorder.url());
         let cargo = Cargo::replacing_crates_io(&open.scratch, "alice", &index);
+        cargo.keep_token(&open.admin_token);
         let project = cargo.library("app", "0.1.0", "frame = \"1\"");
         cargo.ok(&project, &["fetch"]).await;
         upstreams.install(open).await
@@ -146,7 +147,7 @@ async fn first_answers(
 }
 
 async fn answers(cluster: &Cluster, requests: impl Iterator<Item = &Request>) -> Answers {
-    let client = Client::new(&cluster.public_url, NO_TOKEN);
+    let client = cluster.admin();
     let calls = stream::iter(requests).map(async |request| {
         let method = request.method.parse().expect("a method");
         let headers =

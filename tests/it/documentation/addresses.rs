@@ -5,8 +5,8 @@ use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bookmarks_keep_latest_and_their_query() {
-    let cluster = Setup::nodes(1).public().start().await;
-    let (admin, visitor) = (cluster.admin(), Visitor::new(&cluster.public_url));
+    let cluster = Setup::nodes(1).with_docs_host().start().await;
+    let admin = cluster.admin().without_redirects();
     for version in ["1.0.0", "1.1.0"] {
         admin.publish(&Package::new("kit", version)).await.expect_ok(version);
         let libraries = json!({"kit": {"package": "kit", "version": version, "registry": null}});
@@ -14,7 +14,7 @@ async fn bookmarks_keep_latest_and_their_query() {
             .file("kit/index.html", version.as_bytes())
             .file("dependencies.json", libraries.to_string().as_bytes());
         admin.store_docs(&format!("kit/{version}"), docs.tarball()).await.expect_ok(version);
-        assert_eq!(visitor.get("/docs/kit/latest/kit/index.html").await.text(), version);
+        assert_eq!(admin.fetch("/docs/kit/latest/kit/index.html").await.text(), version);
     }
 
     for (address, target) in [
@@ -26,13 +26,14 @@ async fn bookmarks_keep_latest_and_their_query() {
         ("/1?search=x", "1.1.0/kit/?search=x"),
         ("/~1.0/kit/index.html?search=x", "1.0.0/kit/index.html?search=x"),
     ] {
-        let answer = visitor.get(&format!("/docs/kit{address}")).await;
+        let answer = admin.fetch(&format!("/docs/kit{address}")).await;
         assert_eq!(answer.header("location"), Some(&*format!("/docs/kit/{target}")), "{address}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn missing_documentation_says_why() {
+    // The visitor opens both documentation and pages, which share a host only in a public registry.
     let cluster = Setup::nodes(1).public().start().await;
     let (admin, visitor) = (cluster.admin(), Visitor::new(&cluster.public_url));
     admin.publish(&Package::new("kit", "1.0.0-rc.1")).await.expect_ok("a library");

@@ -7,7 +7,7 @@ const AS_WORKER: &str = "?keep_existing=true";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_release_job_wins_against_a_concurrent_worker() {
-    let cluster = Setup::nodes(2).public().start().await;
+    let cluster = Setup::nodes(2).with_docs_host().start().await;
     for round in 0..10 {
         let (job, worker) = (cluster.admin_at(round % 2), cluster.admin_at(1 - round % 2));
         let version = format!("1.0.{round}");
@@ -19,13 +19,14 @@ async fn a_release_job_wins_against_a_concurrent_worker() {
         );
         of_job.expect_status(200);
         assert!([200, 409].contains(&of_worker.status), "{}", of_worker.text());
-        assert_eq!(job.get(&format!("/docs/kit/{version}/kit/index.html")).await.text(), "job");
+        assert_eq!(job.fetch(&format!("/docs/kit/{version}/kit/index.html")).await.text(), "job");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn documentation_is_also_kept_below_feature_level_24() {
-    let cluster = Setup::nodes(1).public().set("cluster.feature_level_max", 23).start().await;
+    let cluster =
+        Setup::nodes(1).with_docs_host().set("cluster.feature_level_max", 23).start().await;
     let admin = cluster.admin();
     admin.publish(&Package::new("kit", "1.0.0")).await.expect_ok("a crate");
     for (query, page, status) in [

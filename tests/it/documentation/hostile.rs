@@ -39,6 +39,7 @@ const FORM: &str = "
 
 #[tokio::test(flavor = "multi_thread")]
 async fn scripts_in_documentation_cannot_act_for_visitors() {
+    // Only a public registry shows documentation next to its pages. `own_host` tests the other kind.
     let cluster = Setup::nodes(1).public().start().await;
     let mallory = cluster.admin().publisher("mallory").await;
     mallory.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
@@ -110,7 +111,7 @@ pub(crate) async fn every_response_is_isolated(client: &Client) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hostile_documentation_is_refused() {
-    let cluster = Setup::nodes(1).public().start().await;
+    let cluster = Setup::nodes(1).with_docs_host().start().await;
     let alice = cluster.admin().publisher("alice").await;
     alice.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
     let before = cluster.admin().sequence().await;

@@ -9,10 +9,10 @@ const PAGE: &str = "/packages/image:platform/api";
 #[tokio::test(flavor = "multi_thread")]
 async fn the_page_of_an_image_shows_its_tags_on_one_node() {
     avoid_midnight().await;
-    let cluster = serving_images(1).public().start().await;
+    let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
     let (image, content) = (admin.image("platform/api"), small_image(1));
-    let visitor = Visitor::new(&cluster.public_url);
+    let visitor = cluster.reading_visitor().await;
     let open = async |path: &str| visitor.get(path).await.expect_ok(path).text();
     let empty = open("/search").await;
     assert!(!empty.contains("Images <"), "{empty}");

@@ -14,6 +14,7 @@ use super::programs::{PROGRAMS, Program, failed, succeeded};
 async fn every_client_gets_back_what_it_pushed() {
     let gitlab = IdentityProvider::start().await;
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
+    // The clients first pull without a token. After the restart, they need one.
     let mut cluster = setup.public().start().await;
     let admin = cluster.admin();
     let alice = admin.publisher_of("alice", &["image:platform/*"]).await;

@@ -19,6 +19,7 @@ async fn lock_files_survive_the_switch() {
     let downloads = format!("{old_url}/api/v1/crates/dl");
     let config = json!({"dl": downloads, "api": old_url, "auth-required": true});
     upstream.reply("/index/config.json", Reply::json(200, &config));
+    // At first, cargo has only the token of the old registry.
     let mut cluster = Setup::nodes(1)
         .set("registry.own_index_aliases", vec![old_index.clone(), GIT_INDEX.to_owned()])
         .public()

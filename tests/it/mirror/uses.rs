@@ -23,6 +23,7 @@ async fn uses_are_recorded(client: &Client, uses: usize) {
 async fn first_uses_survive_a_crash() {
     let upstream = Upstream::start().await;
     upstream.add(&Package::new("used-crate", "1.0.0"));
+    // Downloads without a token have a first use, too.
     let mut cluster = mirroring_crates(3, &upstream).quick_elections().public().start().await;
     let alice = cluster.admin().publisher("alice").await;
     cluster.wait_converged().await;

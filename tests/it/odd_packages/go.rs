@@ -1,6 +1,6 @@
 //! Go modules whose hashes a publish would change.
 
-use cratekeeper_tests::zip;
+use cratekeeper_tests::{ClientNetwork, zip};
 use reqwest::Method;
 
 use super::{Old, Registry};
@@ -63,18 +63,17 @@ fn modules() -> [(&'static str, &'static str, &'static str, Vec<u8>); 3] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn go_sums_survive_an_import() {
-    // `go` sends no token without TLS.
-    let registry = Registry::start_with(cratekeeper_tests::serving_all_formats(1).public()).await;
-    let Some(network) = registry.network(&["go"]).await else {
+    let registry = Registry::start().await;
+    let Some(isolated) = ClientNetwork::new(&registry.cluster.scratch, &["go"]).await else {
         return;
     };
+    let network = isolated.with_login(&registry.cluster).await;
     let user = network
         .user("alice")
         .with("GOTOOLCHAIN", "local")
         .with("GOVCS", "*:off")
         .with("GOFLAGS", "-modcacherw")
-        .with("GONOSUMDB", "example.com")
-        .with("GOPROXY", &format!("{}/go", registry.url()));
+        .with("GONOSUMDB", "example.com");
     for (path, version, go_mod, archive) in modules() {
         let stem = format!("old/{}/@v/{version}", path.replace('A', "!a"));
         user.write(&format!("{stem}.info"), format!(r#"{{"Version":"{version}"}}"#));

@@ -29,7 +29,7 @@ async fn downloads_come_from_the_disk_cache_until_their_removal() {
     let (crates, npm) = (Upstream::start().await, NpmUpstream::start().await);
     let s3 = S3Server::start(&scratch).await;
     let setup = Setup::nodes(3)
-        .public()
+        .with_docs_host()
         .set("packages.formats", [&["image"][..], &FORMATS].concat())
         .set("upstream.crates-io", crates.settings())
         .set("upstream.npm", npm.settings());
@@ -112,7 +112,7 @@ async fn publish_own_packages(admin: &Client) -> Vec<String> {
 async fn download(client: &Client, paths: &[String]) -> Vec<Bytes> {
     let mut bodies = Vec::new();
     for path in paths {
-        bodies.push(client.get(path).await.expect_ok(path).body);
+        bodies.push(client.fetch(path).await.expect_ok(path).body);
     }
     bodies
 }

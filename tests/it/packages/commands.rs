@@ -117,7 +117,7 @@ async fn change_version(cluster: &Cluster, id: &str, version: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_history_of_a_crate_describes_every_event() {
-    let cluster = Setup::nodes(1).public().start().await;
+    let cluster = Setup::nodes(1).with_docs_host().start().await;
     let admin = cluster.admin();
     admin.publisher("bob").await;
     let import = json!({"name": "anvils", "vers": "1.0.0", "import": {"published_at": "2020-01-01T00:00:00Z"}});

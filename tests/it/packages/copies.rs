@@ -88,7 +88,7 @@ async fn publish_a_secret(admin: &Client) -> String {
 async fn the_rest(admin: &Client, image: &ImageContent) -> Vec<Bytes> {
     let mut contents = Vec::new();
     for path in ["/api/v1/crates/anvils/1.0.0/download", DOCS] {
-        contents.push(admin.get(path).await.expect_ok(path).body);
+        contents.push(admin.fetch(path).await.expect_ok(path).body);
     }
     let pulled = admin.image("acme/api");
     for blob in &image.blobs {
@@ -134,7 +134,7 @@ async fn back_up(cluster: &Cluster, create: &[&str]) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn backups_contain_packages_and_name_missing_ones() {
-    let mut cluster = serving_everything().public().start().await;
+    let mut cluster = serving_everything().with_docs_host().start().await;
     a_lost_machine_gets_its_packages_back(&mut cluster).await;
 
     let place = cluster.scratch.path().join("backup");

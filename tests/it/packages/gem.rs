@@ -14,11 +14,8 @@ struct Registry {
 
 impl Registry {
     /// Returns `None` if Ruby is not installed.
-    async fn start(read_access: &str) -> Option<Registry> {
-        let setup = Setup::nodes(1)
-            .set("packages.formats", vec!["gem"])
-            .set("registry.read_access", read_access);
-        let cluster = setup.start().await;
+    async fn start(setup: Setup) -> Option<Registry> {
+        let cluster = setup.set("packages.formats", vec!["gem"]).start().await;
         let network = ClientNetwork::new(&cluster.scratch, &["gem", "bundle"]).await?;
         let admin = cluster.admin();
         admin.publisher("alice").await;
@@ -58,7 +55,8 @@ impl Registry {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bundler_and_gem_install_from_here() {
-    let Some(registry) = Registry::start("public").await else {
+    // These clients have no token for reading. Another test gives them one.
+    let Some(registry) = Registry::start(Setup::nodes(1).public()).await else {
         return;
     };
     let alice = registry.user("alice");
@@ -106,7 +104,7 @@ async fn bundler_and_gem_install_from_here() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pushes_of_gems_are_refused_with_a_reason() {
-    let Some(registry) = Registry::start("public").await else {
+    let Some(registry) = Registry::start(Setup::nodes(1)).await else {
         return;
     };
     let alice = registry.user("alice");
@@ -201,7 +199,7 @@ async fn gem_changes_owners_and_keeps_the_token(registry: &Registry, alice: &Pac
 
 #[tokio::test(flavor = "multi_thread")]
 async fn gems_can_need_a_token_and_be_yanked() {
-    let Some(registry) = Registry::start("authenticated").await else {
+    let Some(registry) = Registry::start(Setup::nodes(1)).await else {
         return;
     };
     let alice = registry.user("alice");

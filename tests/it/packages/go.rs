@@ -26,11 +26,9 @@ struct Registry {
 
 impl Registry {
     /// Returns `None` if a program is not installed.
-    async fn start(read_access: &str) -> Option<Registry> {
+    async fn start() -> Option<Registry> {
         let authority = Authority::new("tests");
-        let setup = Setup::nodes(1)
-            .set("packages.formats", vec!["go"])
-            .set("registry.read_access", read_access);
+        let setup = Setup::nodes(1).set("packages.formats", vec!["go"]);
         let prepare = |cluster: &mut Cluster| {
             let files = CertificateFiles::in_directory(&cluster.scratch.path().join("tls"));
             files.issue(&Leaf::of("127.0.0.1"), &authority);
@@ -53,8 +51,15 @@ impl Registry {
         })
     }
 
-    /// Returns a user without a token, in a folder with an empty module.
+    /// Returns a user with a token in `.netrc`, in a folder with an empty module.
     async fn user(&self, name: &str) -> PackageUser {
+        let user = self.user_without_token(name).await;
+        let Registry { host, token, .. } = self;
+        user.write(".netrc", format!("machine {host} login alice password {token}\n"));
+        user
+    }
+
+    async fn user_without_token(&self, name: &str) -> PackageUser {
         let ca = self.cluster.scratch.path().join("tls/ca.crt");
         let ca = ca.display().to_string();
         let user = self.network.user(name);
@@ -99,7 +104,7 @@ sed -i 's/1.21/1.24/' go.mod; git commit -qam two; git tag v1.1.0
 
 #[tokio::test(flavor = "multi_thread")]
 async fn go_sums_match_the_git_repository() {
-    let Some(registry) = Registry::start("public").await else {
+    let Some(registry) = Registry::start().await else {
         return;
     };
     let alice = registry.user("alice").await;
@@ -146,31 +151,29 @@ async fn go_sums_match_the_git_repository() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn go_sends_tokens_in_every_way_that_people_use() {
-    let Some(registry) = Registry::start("authenticated").await else {
+    let Some(registry) = Registry::start().await else {
         return;
     };
     let Registry { host, token, .. } = &registry;
     let alice = registry.user("alice").await;
-    alice.ok("git init -q; git config user.name a; git config user.email a; echo 'module example.com/Acme/kit' > go.mod; echo 'package kit' > kit.go; git add .; git commit -qm one").await;
+    alice.ok("git init -q; echo .netrc > .git/info/exclude; git config user.name a; git config user.email a; echo 'module example.com/Acme/kit' > go.mod; echo 'package kit' > kit.go; git add .; git commit -qm one").await;
     alice.ok(&registry.publish("example.com/Acme/kit", "v1.0.0", "HEAD")).await;
 
     let get = "go get example.com/Acme/kit";
-    let anyone = registry.user("public").await;
+    let anyone = registry.user_without_token("public").await;
     anyone.refused(get, &["401", "Unauthorized"]).await;
 
-    let netrc = registry.user("netrc").await;
-    netrc.write(".netrc", format!("machine {host} login alice password {token}\n"));
-    netrc.ok(get).await;
+    registry.user("netrc").await.ok(get).await;
 
     let script =
         format!("#!/bin/sh\nprintf 'https://{host}\\n\\nAuthorization: Bearer {token}\\n\\n'\n");
-    let program = registry.user("program").await;
+    let program = registry.user_without_token("program").await;
     let path = program.write("token", script).display().to_string();
     program.ok("chmod +x token").await;
     program.with("GOAUTH", &path).ok(get).await;
 
     let with_token = format!("https://alice:{token}@{host}/go");
-    let url = registry.user("url").await.with("GOPROXY", &with_token);
+    let url = registry.user_without_token("url").await.with("GOPROXY", &with_token);
     url.ok(get).await;
 
     // Modules that are not here come from the next proxy.
@@ -185,12 +188,12 @@ async fn go_sends_tokens_in_every_way_that_people_use() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn yanked_go_versions_are_only_for_builds_that_name_them() {
-    let Some(registry) = Registry::start("public").await else {
+    let Some(registry) = Registry::start().await else {
         return;
     };
     let module = "example.com/acme/kit";
     let alice = registry.user("alice").await;
-    alice.ok("git init -q; git config user.name a; git config user.email a; echo 'module example.com/acme/kit' > go.mod; echo 'package kit' > kit.go; git add .; git commit -qm one").await;
+    alice.ok("git init -q; echo .netrc > .git/info/exclude; git config user.name a; git config user.email a; echo 'module example.com/acme/kit' > go.mod; echo 'package kit' > kit.go; git add .; git commit -qm one").await;
     for version in ["v1.0.0", "v1.1.0"] {
         alice.ok(&registry.publish(module, version, "HEAD")).await;
     }

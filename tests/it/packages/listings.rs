@@ -125,10 +125,9 @@ async fn npm_shows_the_tag_or_the_highest_version(admin: &Client) {
 
 async fn crates_are_shown_as_if_they_were_read_in_full(cluster: &Cluster) {
     let (admin, node) = (cluster.admin(), &cluster.nodes[0]);
-    let anyone = node.client(&cluster.admin_token);
-    let search = async || anyone.get("/api/v1/crates?q=anvil").await.json()["crates"][0].take();
+    let search = async || admin.get("/api/v1/crates?q=anvil").await.json()["crates"][0].take();
     let compare = async || {
-        let full = anyone.get("/api/v1/crates/anvil").await.json();
+        let full = admin.get("/api/v1/crates/anvil").await.json();
         assert_ne!(full["crate"], Value::Null);
         assert_eq!(search().await, full["crate"]);
     };

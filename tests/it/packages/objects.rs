@@ -41,14 +41,14 @@ async fn downloads(admin: &Client, formats: &[&str], more: &[String]) -> Vec<Byt
     let of_kit = Vec::from_iter(formats.iter().flat_map(|format| sample_paths(format, "kit")));
     let mut bodies = Vec::new();
     for path in of_kit.iter().chain(more).map(|it| &**it).chain([DOCS]) {
-        bodies.push(admin.get(path).await.expect_ok(path).body);
+        bodies.push(admin.fetch(path).await.expect_ok(path).body);
     }
     bodies
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn publishing_again_repairs_missing_and_corrupt_files() {
-    let mut cluster = serving_everything().public().start().await;
+    let mut cluster = serving_everything().with_docs_host().start().await;
     let (admin, store) = (cluster.admin(), cluster.store());
     publish_everything(&admin, &FORMATS).await;
     let (objects, sequence) = (objects_in(&store), admin.sequence().await);
@@ -86,7 +86,7 @@ async fn publishing_again_repairs_missing_and_corrupt_files() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn files_by_checksum_are_served_after_the_level_rises() {
-    let setup = serving_older_formats().public().set("cluster.feature_level_max", 12);
+    let setup = serving_older_formats().with_docs_host().set("cluster.feature_level_max", 12);
     let mut cluster = setup.start().await;
     let (admin, store) = (cluster.admin(), cluster.store());
     publish_everything(&admin, &MANAGED_FORMATS).await;
@@ -154,7 +154,7 @@ async fn assert_retracted(admin: &Client) {
 /// A new backup copies what its events need, and the sweep keeps what the state names. Both must be the same.
 #[tokio::test(flavor = "multi_thread")]
 async fn restored_backups_find_all_files() {
-    let setup = serving_everything().public().set("images.restorable_days", 1);
+    let setup = serving_everything().with_docs_host().set("images.restorable_days", 1);
     let mut registry = SweptCluster::start(setup, Scratch::new()).await;
     let (admin, store) = (registry.admin.clone(), registry.store());
     let scratch = registry.cluster.scratch.path().to_owned();

@@ -48,7 +48,7 @@ async fn document(admin: &Client, news: &str) {
 async fn download(client: &Client, paths: &[String]) -> Vec<Bytes> {
     let mut contents = Vec::new();
     for path in paths {
-        contents.push(client.get(path).await.expect_ok(path).body);
+        contents.push(client.fetch(path).await.expect_ok(path).body);
     }
     contents
 }
@@ -98,7 +98,8 @@ pub(crate) async fn only_unused_files_are_deleted(registry: &SweptCluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unused_files_leave_a_directory_after_restorable_days() {
-    let registry = SweptCluster::start(serving_all_formats(1).public(), Scratch::new()).await;
+    let registry =
+        SweptCluster::start(serving_all_formats(1).with_docs_host(), Scratch::new()).await;
     only_unused_files_are_deleted(&registry).await;
 }
 
@@ -106,7 +107,7 @@ async fn unused_files_leave_a_directory_after_restorable_days() {
 async fn unused_files_leave_a_bucket_after_restorable_days() {
     let scratch = Scratch::new();
     let s3 = S3Server::accepting_any_time(&scratch).await;
-    let setup = serving_all_formats(1).public().store(s3.store());
+    let setup = serving_all_formats(1).with_docs_host().store(s3.store());
     let registry = SweptCluster::start(setup, scratch).await;
     only_unused_files_are_deleted(&registry.stored_in(s3.data())).await;
 }

@@ -90,7 +90,7 @@ async fn an_npm_page_shows_latest_and_its_malware_on_one_node() {
         request["dist-tags"] = json!({ tag: version });
         admin.put_json("/npm/@acme%2fui", &request).await.expect_ok(version);
     }
-    let anyone = cluster.visitor();
+    let anyone = cluster.reading_visitor().await;
     let open = async |query: &str| {
         let path = format!("/packages/npm:@acme/ui{query}");
         anyone.get(&path).await.expect_ok(&path).text()
@@ -118,7 +118,7 @@ async fn a_page_opens_with_the_highest_release_on_one_node() {
         let wheel = Wheel::new("acme-kit", version);
         cluster.admin().publish(&wheel).await.expect_ok(version);
     }
-    let anyone = cluster.visitor();
+    let anyone = cluster.reading_visitor().await;
     let page = anyone.get("/packages/pypi:acme-kit").await.text();
     assert!(page.contains("acme-kit==2.0<"), "{page}");
     let places = ["3.0rc1", "2.0", "1.1"].map(|it| page.find(&format!("?version={it}\"")));

@@ -19,6 +19,7 @@ const FIRST_SIGHT: &str = "const row = document.querySelector('#refused li'); co
 #[tokio::test(flavor = "multi_thread")]
 async fn the_last_refusal_is_visible_at_first_sight() {
     let upstream = NpmUpstream::start().await;
+    // Visitors without an account must see no names, not even those of administrators.
     let cluster = mirroring_npm(1, &upstream).public().start().await;
     for name in ["left-pad", "is-number"] {
         let package = NpmPackage::new(name, "1.0.0");

@@ -14,6 +14,7 @@ const SETTINGS: &str = "/crates/anvils/settings";
 async fn a_team_lead_invites_and_lets_ci_publish_on_one_node() {
     let gitlab = IdentityProvider::start().await;
     let setup = Setup::nodes(1).set("issuer.gitlab", gitlab.issuer_settings());
+    // Visitors without an account must not learn who the administrators are.
     let cluster = setup.public().start().await;
     let admin = cluster.admin();
     let mona = admin.publisher("mona").await;
@@ -168,8 +169,7 @@ async fn the_header_follows_the_state_of_the_cluster() {
     let scratch = Scratch::new();
     let backups = scratch.path().join("backups");
     let setup = Setup::nodes(3).set("backup.to", backups.to_str().expect("UTF-8"));
-    let mut cluster =
-        setup.set("backup.every", "1s").quick_elections().public().start_in(scratch).await;
+    let mut cluster = setup.set("backup.every", "1s").quick_elections().start_in(scratch).await;
     let admin = cluster.visitor();
     let wait_for = async |words: &str| {
         let state = format!("Cluster: {words}<");
@@ -177,7 +177,7 @@ async fn the_header_follows_the_state_of_the_cluster() {
         wait_until(words, is_shown).await;
     };
     wait_for("Healthy").await;
-    let anyone = admin.with_token(NO_TOKEN);
+    let anyone = cluster.reading_visitor().await;
     assert!(!page(&anyone, "/").await.contains("Healthy"));
     assert!(page(&admin, "/admin/cluster").await.contains("gauge"));
     cluster.nodes[2].kill();

@@ -4,8 +4,8 @@ use std::fs;
 
 use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
-    Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Setup, Tar,
-    Upstream, Visitor, frame, mirrored_crate_path, mirroring_npm, wait_until,
+    Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Setup, Tar, Upstream,
+    Visitor, frame, mirrored_crate_path, mirroring_npm, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -22,11 +22,11 @@ async fn a_search_finds_people_and_public_packages_on_one_node() {
     osv.add(OsvReport::malware("MAL-2026-2", "@acme/ui", &[]));
     osv.add(OsvReport::malware("MAL-2026-3", "paint", &["1.0.1"]));
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
-    let cluster = setup.public().start().await;
+    let cluster = setup.start().await;
     let own = NpmPackage::new("@acme/ui", "1.0.0");
     cluster.admin().publish(&own).await.expect_ok("a package");
     let admin = cluster.visitor();
-    let anyone = admin.with_token(NO_TOKEN);
+    let anyone = cluster.reading_visitor().await;
     public_packages_are_found(&cluster, &upstream, &anyone).await;
     people_are_found(&cluster, &admin, &anyone).await;
     cluster.admin().set_rules(json!([])).await;

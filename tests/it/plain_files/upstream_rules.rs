@@ -41,7 +41,7 @@ async fn downloads_can_be_traced(cluster: &Cluster) {
     let page = mirror_page(&admin).await;
     assert!(page.contains("Rules about age, malware and removals never match"));
     assert!(!page.contains("fresh uploads") && !page.contains("href=\"/upstream/"));
-    assert!(!admin.page("/").await.text().contains(CANONICAL));
+    assert!(!admin.page("/").await.expect_ok("the start page").text().contains(CANONICAL));
     let counted = admin.get("/api/v1/upstreams/downloads").await.json();
     assert_eq!(counted["downloads"], 1);
 

@@ -85,6 +85,7 @@ async fn neither_a_team_nor_a_fork_opens_a_public_scope() {
 async fn no_list_mixes_two_owners() {
     let upstream = NpmUpstream::start().await;
     let setup = mirroring_npm(3, &upstream).balanced().faulty();
+    // Without a quorum, only reads that need no token continue.
     let mut cluster = setup.quick_elections().public().start().await;
     a_node_that_lags_sends_no_private_name(&cluster, &upstream).await;
     let follower = (cluster.leader().await + 1) % 3;

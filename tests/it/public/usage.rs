@@ -115,6 +115,7 @@ async fn jobs_count_for_their_projects_through_all_nodes() {
     let setup = mirroring_npm(3, &upstream)
         .set("policy.osv", osv.url())
         .set("issuer.gitlab", gitlab.issuer_settings());
+    // Downloads without a token count, too.
     let mut cluster = setup.public().start().await;
     let admin = cluster.admin();
     let alice = admin.publisher_of("alice", &["npm:*"]).await;

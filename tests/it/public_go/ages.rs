@@ -34,7 +34,7 @@ pub(crate) async fn forged_numbers_are_refused(cluster: &Cluster, upstream: &GoU
 async fn forged_dates_make_no_module_older() {
     let upstream = GoUpstream::start().await;
     upstream.publish(KIT, "v1.0.0", &[]);
-    let mut cluster = mirroring_go(1, &upstream).with_clocks().public().start().await;
+    let mut cluster = mirroring_go(1, &upstream).with_clocks().start().await;
     forged_numbers_are_refused(&cluster, &upstream).await;
     let Some(office) = Office::open(&cluster, &upstream).await else {
         return;

@@ -26,7 +26,7 @@ async fn go_builds_continue_without_the_upstream() {
     let mut settings = upstream.settings();
     settings["checksum_database"] = upstream.database().into();
     let setup = mirroring_go(3, &upstream).set("upstream.go", settings);
-    let mut cluster = setup.balanced().quick_elections().public().start().await;
+    let mut cluster = setup.balanced().quick_elections().start().await;
     let Some(office) = Office::open(&cluster, &upstream).await else {
         return;
     };

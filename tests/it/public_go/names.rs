@@ -52,7 +52,7 @@ async fn no_private_go_path_reaches_the_upstream() {
     let upstream = GoUpstream::start().await;
     upstream.publish("example.net/pad", "v1.0.0", &[]);
     upstream.publish("example.com/acme/kit", "v1.9.0", &[]);
-    let cluster = mirroring_go(1, &upstream).public().start().await;
+    let cluster = mirroring_go(1, &upstream).start().await;
     let admin = cluster.admin();
     // No namespace contains the second one.
     let ours = ["example.com/acme/kit", "example.org/secret/tool"];

@@ -15,7 +15,7 @@ async fn go_chooses_the_same_directly_and_through_the_mirror() {
     for (module, version) in [(KIT, "v0.9.0"), (KIT, "v1.0.0"), (PAD, "v1.0.0")] {
         upstream.publish(module, version, &[]);
     }
-    let cluster = mirroring_go(1, &upstream).with_clocks().public().start().await;
+    let cluster = mirroring_go(1, &upstream).with_clocks().start().await;
     let Some(mut office) = Office::open(&cluster, &upstream).await else {
         return;
     };

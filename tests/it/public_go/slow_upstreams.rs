@@ -27,7 +27,7 @@ async fn a_late_first_byte_fails_no_build() {
         .set("upstream.go", proxied)
         .set("upstream.maven", maven.settings())
         .set("upstream.crates-io", crates.settings());
-    let cluster = setup.public().start().await;
+    let cluster = setup.start().await;
     let Some(mut office) = Office::open(&cluster, &go).await else {
         return;
     };

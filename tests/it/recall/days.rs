@@ -38,6 +38,7 @@ async fn an_update_ends_the_suspicion() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_recall_never_claims_that_no_one_is_affected() {
     let services = Services::start().await;
+    // The last download has no token.
     let open = services.setup(3).public();
     let (company, calendar) = Calendar::start(open, services).await;
     let (debug, other) = (company.public("debug", "4.4.2"), company.public("ms", "2.1.3"));

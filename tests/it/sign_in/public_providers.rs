@@ -36,9 +36,6 @@ async fn a_single_node_needs_no_settings_for_peers() {
 #[tokio::test(flavor = "multi_thread")]
 async fn public_providers_need_claims_that_name_the_company() {
     let microsoft = |tenant: &str| format!("https://login.microsoftonline.com/{tenant}/v2.0");
-    let check = |section, url: &str, claim: &str| {
-        check(&settings(section, url, claim)).args(["--set", "peer.listen=127.0.0.1:8081"])
-    };
 
     for (section, url, claim) in [
         ("sign_in", GOOGLE, ""),
@@ -53,7 +50,7 @@ async fn public_providers_need_claims_that_name_the_company() {
         ("issuer.ci", GITHUB, "sub=repo:*"),
         ("issuer.ci", GOOGLE, ""),
     ] {
-        let refused = check(section, url, claim).fails().await;
+        let refused = check(&settings(section, url, claim)).fails().await;
         let advice = format!("create an account at {url}. Set {section}.required_claims.");
         assert!(refused.contains(&advice), "{refused}");
     }
@@ -67,6 +64,6 @@ async fn public_providers_need_claims_that_name_the_company() {
         ("issuer.ci", &format!("{GITHUB}/acme"), ""),
         ("issuer.ci", "https://gitlab.example.com", ""),
     ] {
-        check(section, url, claim).ok().await;
+        check(&settings(section, url, claim)).ok().await;
     }
 }

@@ -61,7 +61,7 @@ const INSTALLS: [(&str, &str); 5] = [
     // Maven needs no plugin to get an extension with its dependencies.
     (
         MAVEN,
-        r"MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn --batch-mode --settings settings.xml -Dmaven.repo.local=got validate >&2
+        r"MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn --batch-mode --settings .m2/settings.xml -Dmaven.repo.local=got validate >&2
         ls got/com/acme/*/*/*.jar | cut -d / -f 4,5 | tr / ' '",
     ),
     (
@@ -198,19 +198,14 @@ async fn left(calendar: &Calendar, format: &str) -> String {
 async fn install(network: &ClientNetwork, url: &str, (format, commands): (&str, &str)) {
     let user = network
         .user(format.split(':').next().expect("a format"))
-        .with("URL", url)
         .with("PIP_CONFIG_FILE", "/dev/null")
         .with("PIP_DISABLE_PIP_VERSION_CHECK", "1")
-        .with("GOPROXY", &format!("{url}/go"))
         .with("GOSUMDB", "off")
         .with("GOTOOLCHAIN", "local")
         .with("GOFLAGS", "-modcacherw")
         .with("BUNDLE_PATH", "got");
     user.write("package.json", "{}");
     user.write("Gemfile", format!("source '{url}/gems'\ngem 'acme-app'\n"));
-    let mirror = format!("<id>acme</id><mirrorOf>*</mirrorOf><url>{url}/maven/</url>");
-    let settings = format!("<settings><mirrors><mirror>{mirror}</mirror></mirrors></settings>");
-    user.write("settings.xml", settings);
     let content = format!(
         "{}<packaging>pom</packaging><build><extensions><extension>{}</extension></extensions></build>",
         coordinates("com.example", ("user", "1")),
@@ -224,8 +219,7 @@ async fn install(network: &ClientNetwork, url: &str, (format, commands): (&str, 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn dependencies_of_kept_versions_resolve() {
-    // `go` sends no token without TLS.
-    let mut calendar = Calendar::start(Setup::nodes(1).public()).await;
+    let mut calendar = Calendar::start(Setup::nodes(1)).await;
     let (admin, url) = (calendar.cluster.admin(), calendar.cluster.public_url.clone());
     join_all(FORMATS.map(|format| publish_all(&admin, format))).await;
     // Maven 3.8 adds it to each extension.
@@ -251,7 +245,7 @@ async fn dependencies_of_kept_versions_resolve() {
     let programs = ["npm", "node", "pip", "mvn", "go", "bundle"];
     let scratch = &calendar.cluster.scratch;
     if let Some(isolated) = ClientNetwork::new(scratch, &programs).await {
-        let network = isolated.with(&url);
+        let network = isolated.with_login(&calendar.cluster).await;
         join_all(INSTALLS.map(|client| install(&network, &url, client))).await;
     }
 }

@@ -4,9 +4,9 @@ use std::fs;
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Answer, Cargo, Cli, Client, ClientNetwork, Cluster, MavenRepository, PackageUser, Visitor,
-    WebhookReceiver, Wheel, docs_archive, installed_plugins, serving_everything, small_image,
-    small_index, wait_until,
+    Answer, Cargo, Cli, Client, ClientNetwork, Cluster, MavenRepository, PackageUser, Setup,
+    Visitor, WebhookReceiver, Wheel, docs_archive, installed_plugins, serving_everything,
+    small_image, small_index, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
@@ -40,10 +40,9 @@ const PACKAGES: [&str; 8] = [
 ];
 const WAY_OUT: &str = "see `cratekeeper usage --team web`, or ask an administrator";
 
-async fn start() -> (Calendar, WebhookReceiver) {
+async fn start(setup: Setup) -> (Calendar, WebhookReceiver) {
     let receiver = WebhookReceiver::start().await;
-    let setup = serving_everything().public().set("webhook.ci", receiver.settings());
-    (Calendar::start(setup).await, receiver)
+    (Calendar::start(setup.set("webhook.ci", receiver.settings())).await, receiver)
 }
 
 /// Returns a member of the team `web`, which has a namespace in each format.
@@ -70,7 +69,7 @@ async fn usage(cluster: &Cluster) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn quotas_name_the_way_out() {
-    let (mut calendar, receiver) = start().await;
+    let (mut calendar, receiver) = start(serving_everything()).await;
     let cluster = &calendar.cluster;
     let programs = ["npm", "twine", "uv", "mvn", "gem"];
     let Some(network) = ClientNetwork::new(&cluster.scratch, &programs).await else {
@@ -100,7 +99,8 @@ async fn quotas_name_the_way_out() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_docs_worker_reports_a_full_quota_and_continues() {
-    let (mut calendar, receiver) = start().await;
+    // With tokens, the worker's cargo would need a domain for the registry.
+    let (mut calendar, receiver) = start(serving_everything().public()).await;
     let alice = member(&calendar.cluster).await;
     let crates = ["anvils", "anvils2"];
     for name in crates {
@@ -210,7 +210,7 @@ async fn status_before_the_end(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_team_has_an_hour_to_finish_each_time_it_fills_its_quota() {
-    let (mut calendar, receiver) = start().await;
+    let (mut calendar, receiver) = start(serving_everything().with_docs_host()).await;
     let cluster = &calendar.cluster;
     let (alice, bob) = (member(cluster).await, calendar.publisher("bob").await);
     for package in PACKAGES {

@@ -93,7 +93,7 @@ async fn sweep(calendar: &mut Calendar) {
 async fn usage_equals_the_store() {
     let (crates, npm) = (Upstream::start().await, NpmUpstream::start().await);
     let setup = mirroring_crates(1, &crates)
-        .public()
+        .with_docs_host()
         .set("upstream.npm", npm.settings())
         .set("images.restorable_days", 0);
     let mut calendar = Calendar::start(setup).await;
@@ -175,7 +175,7 @@ async fn usage_equals_the_store_after_an_upgrade() {
     let Some(previous) = previous_release() else {
         return;
     };
-    let mut cluster = serving_everything().public().binary(previous).start().await;
+    let mut cluster = serving_everything().with_docs_host().binary(previous).start().await;
     publish_everything(&cluster.admin(), &FORMATS).await;
     let before = stored_bytes(&cluster);
 
@@ -192,7 +192,8 @@ async fn usage_catches_up_after_an_upgrade_from_0_4_0() {
     let Some(previous) = older_release("0.4.0") else {
         return;
     };
-    let mut cluster = serving_older_formats().public().faulty().binary(&previous).start().await;
+    let mut cluster =
+        serving_older_formats().with_docs_host().faulty().binary(&previous).start().await;
     let admin = cluster.admin();
     publish_everything(&admin, &MANAGED_FORMATS).await;
     let before = stored_bytes(&cluster);

@@ -33,13 +33,13 @@ const WANTED: [Wanted; 3] = [
     Wanted {
         id: "maven:org.example:parent",
         version: VERSION,
-        command: "mvn --batch-mode --settings settings.xml -Dmaven.repo.local=got validate",
+        command: "mvn --batch-mode --settings .m2/settings.xml -Dmaven.repo.local=got validate",
         failure: "Non-resolvable parent POM",
     },
     Wanted {
         id: "go:example.org/uuid",
         version: "v1.0.0",
-        command: "go mod init example.com/app; go get example.org/uuid || go get example.org/uuid@v1.0.0",
+        command: "export GOPROXY=$GOPROXY,file://$PUBLIC; go mod init example.com/app; go get example.org/uuid || go get example.org/uuid@v1.0.0",
         failure: "was removed by an administrator",
     },
 ];
@@ -82,13 +82,11 @@ impl Registries {
         let setup = serving_all_formats(1)
             .set("packages.pypi_fallback", python.simple())
             .set("packages.maven_fallback", maven.url());
-        // `go` sends no token without TLS.
-        let cluster = setup.public().start().await;
+        let cluster = setup.start().await;
         let programs = ["pip", "mvn", "go"];
         let network = ClientNetwork::new(&cluster.scratch, &programs).await?;
-        let urls = [cluster.public_url.clone(), python.url(), maven.url()];
         Some(Registries {
-            network: urls.iter().fold(network, |network, url| network.with(url)),
+            network: network.with_login(&cluster).await.with(&python.url()).with(&maven.url()),
             cluster,
             builds: 0,
             files,
@@ -99,22 +97,16 @@ impl Registries {
     /// Gets a package with an empty cache, and checks whose code it contains. `None` means that the build must fail.
     async fn assert_gets(&mut self, wanted: &Wanted, code: Option<&str>) {
         self.builds += 1;
-        let url = &self.cluster.public_url;
         let new = self.network.user(&format!("build-{}", self.builds));
         let cache = new.home().join("got").display().to_string();
-        let proxies = format!("{url}/go,file://{}", self.files.path().display());
         let user = new
-            .with("URL", url)
             .with("PIP_CONFIG_FILE", "/dev/null")
             .with("PIP_DISABLE_PIP_VERSION_CHECK", "1")
-            .with("GOPROXY", &proxies)
+            .with("PUBLIC", &self.files.path().display().to_string())
             .with("GOSUMDB", "off")
             .with("GOTOOLCHAIN", "local")
             .with("GOFLAGS", "-modcacherw")
             .with("GOMODCACHE", &cache);
-        let mirror = format!("<id>acme</id><mirrorOf>*</mirrorOf><url>{url}/maven/</url>");
-        let settings = format!("<settings><mirrors><mirror>{mirror}</mirror></mirrors></settings>");
-        user.write("settings.xml", settings);
         user.write("pom.xml", PROJECT);
         let Some(code) = code else {
             user.refused(wanted.command, &[wanted.failure]).await;
