@@ -32,7 +32,6 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let (garage, balancer) = (Garage::start(scratch, None).await?, free_address()?);
     let setup = Setup {
         nodes: 3,
-        authenticated: true,
         // Crates are always served.
         formats: &UPSTREAMS[1..],
         tarballs: Some(garage.tarballs_at(away(garage.s3, DISTANCE).await?)?),

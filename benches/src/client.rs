@@ -58,11 +58,12 @@ impl Connection {
     }
 
     fn request(&self, method: Method, path: &str) -> http::request::Builder {
-        Request::builder()
-            .method(method)
-            .uri(path)
-            .header("host", "registry")
-            .header("authorization", &self.token)
+        let request = Request::builder().method(method).uri(path).header("host", "registry");
+        // Web pages ignore the header `authorization`.
+        if path.starts_with("/search") {
+            return request.header("cookie", format!("cratekeeper-session={}", self.token));
+        }
+        request.header("authorization", &self.token)
     }
 
     async fn exchange(

@@ -11,6 +11,7 @@ use tonic::client::Grpc;
 use tonic::transport::{Channel, Endpoint};
 use tonic_prost::ProstCodec;
 
+use super::peer_tls::PeerTls;
 use super::process::{Process, free_address, listening};
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -30,14 +31,15 @@ pub(crate) struct Etcd {
 }
 
 impl Etcd {
-    pub(crate) async fn start(scratch: &Path) -> anyhow::Result<Etcd> {
+    /// The members use mutual TLS, like the nodes.
+    pub(crate) async fn start(scratch: &Path, tls: &PeerTls) -> anyhow::Result<Etcd> {
         let program = PathBuf::from("/usr/bin/etcd");
         let mut places = Vec::new();
         for number in 1..=3 {
             places.push((format!("m{number}"), free_address()?, free_address()?));
         }
         let cluster: Vec<String> =
-            places.iter().map(|(name, _, peer)| format!("{name}=http://{peer}")).collect();
+            places.iter().map(|(name, _, peer)| format!("{name}=https://{peer}")).collect();
         let mut members = Vec::new();
         for (name, client, peer) in &places {
             let arguments = [
@@ -45,9 +47,13 @@ impl Etcd {
                 format!("--data-dir={}", scratch.join(format!("etcd-{name}")).display()),
                 format!("--listen-client-urls=http://{client}"),
                 format!("--advertise-client-urls=http://{client}"),
-                format!("--listen-peer-urls=http://{peer}"),
-                format!("--initial-advertise-peer-urls=http://{peer}"),
+                format!("--listen-peer-urls=https://{peer}"),
+                format!("--initial-advertise-peer-urls=https://{peer}"),
                 format!("--initial-cluster={}", cluster.join(",")),
+                format!("--peer-trusted-ca-file={}", tls.ca.display()),
+                format!("--peer-cert-file={}", tls.certificate.display()),
+                format!("--peer-key-file={}", tls.key.display()),
+                "--peer-client-cert-auth".to_owned(),
                 "--initial-cluster-state=new".to_owned(),
                 "--log-level=error".to_owned(),
             ];

@@ -82,8 +82,7 @@ async fn reading(
     pin(nodes)?;
     let mut rng = Rng::with_seed(2);
     // Neither registry is asked for its largest file. With only a hundred crates, that file would dominate the result.
-    let ask =
-        |number: usize| RepeatedRequest { path: Synthetic::path(number), headers: Vec::new() };
+    let ask = |number: usize| RepeatedRequest::with_token(&Synthetic::path(number), &[]);
     let of_full: Vec<RepeatedRequest> =
         (0..REQUESTS).map(|_| ask(popular(full.crates, &mut rng))).collect();
     let of_small: Vec<RepeatedRequest> = (1..SMALL).map(ask).collect();

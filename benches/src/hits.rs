@@ -36,7 +36,6 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let mut setup = Setup {
         nodes: 1,
         cpus: SERVER,
-        authenticated: true,
         formats: &["npm"],
         tarballs: Some(garage.tarballs_at(away(garage.s3, DISTANCE).await?)?),
         upstreams: Some(public.upstreams(&["npm"], &certificate.certificate)),
@@ -68,7 +67,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     plain.nodes[0].stop()?;
     setup.certificate = Some(&certificate);
     let secure = Nodes::start(&effort.cratekeeper, &place, &setup).await?;
-    let http2 = |address, paths, span| h2load(address, paths, Some(&bearer), span, LOAD, scratch);
+    let http2 = |address, paths, span| h2load(address, paths, &bearer, span, LOAD, scratch);
     let with_tls = effort
         .race(
             &secure.nodes[0],

@@ -20,7 +20,7 @@ const CRATES: usize = 100;
 
 /// One node of a release without TLS, and one with it.
 struct Release {
-    open: Nodes,
+    plain: Nodes,
     secure: Nodes,
 }
 
@@ -42,13 +42,13 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let synthetic = Synthetic::write_for_older(&scratch.join("backup"), CRATES)?;
     let certificate = Certificate::write(scratch)?;
     let issuer = Issuer::write(scratch)?;
-    let start = async |binary: &Path, name: &str, authenticated, certificate| {
+    let start = async |binary: &Path, name: &str, is_public, certificate| {
         let setup = Setup {
             nodes: 1,
             backup: Some(&synthetic.backup),
             cpus: SERVER,
             certificate,
-            authenticated,
+            is_public,
             issuers: Some(issuer.settings.clone()),
             ..Setup::default()
         };
@@ -56,7 +56,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     };
     let release = async |binary: &Path, name: &str| {
         anyhow::Ok(Release {
-            open: start(binary, &format!("{name}/open"), false, None).await?,
+            plain: start(binary, &format!("{name}/plain"), false, None).await?,
             secure: start(binary, &format!("{name}/secure"), false, Some(&certificate)).await?,
         })
     };
@@ -77,9 +77,9 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let mut rows = reads(effort, scratch, &sides, &paths)?;
     drop(previous);
 
-    let closed = start(&effort.cratekeeper, "closed", true, None).await?;
-    let identity_token = issuer.token(&format!("http://{}", closed.nodes[0].http))?;
-    let nodes = (&current.open, &closed);
+    let open = start(&effort.cratekeeper, "open", true, None).await?;
+    let identity_token = issuer.token(&format!("http://{}", current.plain.nodes[0].http))?;
+    let nodes = (&open, &current.plain);
     rows.extend(with_tokens(effort, scratch, nodes, &paths, &identity_token)?);
     Ok(rows)
 }
@@ -94,9 +94,9 @@ impl Release {
     ) -> anyhow::Result<Side> {
         Ok(Side {
             name,
-            http: self.open.nodes[0].http,
+            http: self.plain.nodes[0].http,
             https: self.secure.nodes[0].http,
-            etags: copy_files(&self.open, paths, root).await?,
+            etags: copy_files(&self.plain, paths, root).await?,
             tls_ratio_min: 1.0,
             unchanged_ratio_min: 1.0,
         })
@@ -123,14 +123,14 @@ fn reads(
 ) -> anyhow::Result<Vec<Row>> {
     let (_, span) = effort.short_rounds();
     let http1 = |side: &Side, is_conditional: bool| {
-        let one = |(path, etag): (&String, &String)| RepeatedRequest {
-            path: path.clone(),
-            headers: Vec::from_iter(is_conditional.then(|| ("if-none-match", etag.clone()))),
+        let one = |(path, etag): (&String, &String)| {
+            let condition = is_conditional.then_some(("if-none-match", etag.as_str()));
+            RepeatedRequest::with_token(path, condition.as_slice())
         };
         let asked: Vec<_> = paths.iter().zip(&side.etags).map(one).collect();
         wrk(side.http, &asked, CONNECTIONS, span, LOAD, scratch).map(|read| read.rate)
     };
-    let http2 = |side: &Side| h2load(side.https, paths, None, span, LOAD, scratch);
+    let http2 = |side: &Side| h2load(side.https, paths, token().as_str(), span, LOAD, scratch);
 
     let mut rows =
         compare(effort, "index GET, 200, HTTP/1.1", sides, |_| 1.0, |side| http1(side, false))?;

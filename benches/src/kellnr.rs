@@ -26,7 +26,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let directory = tempfile::tempdir()?;
     let scratch = directory.path();
     let (kellnr, _process) = start(scratch).await?;
-    let setup = Setup { nodes: 1, cpus: SERVER, authenticated: true, ..Setup::default() };
+    let setup = Setup { nodes: 1, cpus: SERVER, ..Setup::default() };
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;
     publish_crates(&mut Connection::open(kellnr, TOKEN).await?).await?;
     let names = publish_crates(&mut nodes.client(0).await?).await?;

@@ -12,6 +12,7 @@ use futures::future::try_join_all;
 
 use super::client::Connection;
 use super::process::{output, pinned};
+use cratekeeper_bench::synthetic::token;
 
 /// All servers must use this cipher of TLS 1.3, so that their rates can be compared.
 const CIPHER: &str = "TLS_AES_128_GCM_SHA256";
@@ -27,6 +28,15 @@ pub(crate) struct RepeatedRequest {
     pub(crate) path: String,
     /// Name and value of each header.
     pub(crate) headers: Vec<(&'static str, String)>,
+}
+
+impl RepeatedRequest {
+    /// A request with the administrator's token. nginx gets it, too, and ignores it.
+    pub(crate) fn with_token(path: &str, headers: &[(&'static str, &str)]) -> RepeatedRequest {
+        let others = headers.iter().map(|(name, value)| (*name, (*value).to_owned()));
+        let authorization = ("authorization", token().as_str().to_owned());
+        RepeatedRequest { path: path.to_owned(), headers: others.chain([authorization]).collect() }
+    }
 }
 
 /// The result of a wrk run.
@@ -117,7 +127,7 @@ fn wrk_time(text: &str) -> anyhow::Result<Duration> {
 pub(crate) fn h2load(
     address: SocketAddr,
     paths: &[String],
-    authorization: Option<&str>,
+    authorization: &str,
     span: Duration,
     cpus: Option<&str>,
     scratch: &Path,
@@ -128,7 +138,7 @@ pub(crate) fn h2load(
     let mut command: Command = pinned(Path::new("/usr/bin/h2load"), cpus);
     command.args(["-t1", "-c8", "-m32", "--warm-up-time", "300ms"]);
     command.arg(format!("--tls13-ciphers={CIPHER}"));
-    command.args(authorization.map(|value| format!("--header=authorization: {value}")));
+    command.arg(format!("--header=authorization: {authorization}"));
     command.arg(format!("-D{}", span.as_secs().max(1))).arg("-i").arg(&list);
     let text = output(&mut command)?;
     ensure!(

@@ -29,6 +29,7 @@ mod nginx;
 mod node;
 mod npm;
 mod packages;
+mod peer_tls;
 mod prefetch;
 mod private;
 mod process;

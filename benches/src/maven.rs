@@ -57,6 +57,7 @@ async fn compare(effort: &Effort, maven: &Maven) -> anyhow::Result<Vec<Row>> {
         nodes: 1,
         formats: &["maven"],
         upstreams: Some(toml::from_str(&upstreams)?),
+        is_public: true,
         ..Setup::default()
     };
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;

@@ -19,6 +19,7 @@ use super::process::disk_usage;
 use super::report::{Demand, Row};
 use super::transfers::Fetcher;
 use cratekeeper_bench::package::{frame, tarball};
+use cratekeeper_bench::synthetic::token;
 
 const ROUND_TRIP: Duration = Duration::from_millis(40);
 const FETCHED: usize = 500;
@@ -54,16 +55,16 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     };
     let direct = Fetcher::new(scratch, &format!("sparse+{far}/index/"), &dependencies)?;
     let mut rows = vec![cold(effort, scratch, &secure, &direct, &dependencies).await?];
-    let open = Setup { nodes: 1, cpus: SERVER, upstreams: Some(upstreams), ..Setup::default() };
-    let place = scratch.join("open");
-    let nodes = Nodes::start(&effort.cratekeeper, &place, &open).await?;
+    let plain = Setup { nodes: 1, cpus: SERVER, upstreams: Some(upstreams), ..Setup::default() };
+    let place = scratch.join("plain");
+    let nodes = Nodes::start(&effort.cratekeeper, &place, &plain).await?;
     let own_dependencies = publish_own(&nodes).await?;
     drop(nodes);
     let nodes = Nodes::start(&effort.cratekeeper, &place, &secure).await?;
     let fetched = [&*dependencies, &*own_dependencies];
     rows.push(warm(effort, scratch, &nodes, fetched)?);
     drop(nodes);
-    let mut nodes = Nodes::start(&effort.cratekeeper, &place, &open).await?;
+    let mut nodes = Nodes::start(&effort.cratekeeper, &place, &plain).await?;
     rows.push(index(effort, scratch, &nodes)?);
     rows.extend(growth(&mut nodes).await?);
     Ok(rows)
@@ -94,7 +95,7 @@ async fn cold(
         node.ready().await?;
         // The mirror is empty, but its registry has been in use: the first TLS connection of a process takes longer.
         let used = ["/index/config.json".to_owned()];
-        h2load(http, &used, None, Duration::from_secs(1), None, scratch)?;
+        h2load(http, &used, token().as_str(), Duration::from_secs(1), None, scratch)?;
         rounds.push((mirrored.seconds()?, direct.seconds()?));
     }
     Ok(Row::paired(
@@ -153,10 +154,12 @@ fn warm(
 }
 
 fn index(effort: &Effort, scratch: &Path, nodes: &Nodes) -> anyhow::Result<Row> {
+    let secret = token();
     let rate = |mirror: &str, name: fn(usize) -> String, span| {
         let path = |number| format!("{mirror}/index/{}", index_path(&name(number)));
         let paths = Vec::from_iter((0..READ).map(path));
-        read_rate(nodes.nodes[0].http, &paths, &[("accept-encoding", "gzip")], span, scratch)
+        let headers = [("authorization", secret.as_str()), ("accept-encoding", "gzip")];
+        read_rate(nodes.nodes[0].http, &paths, &headers, span, scratch)
     };
     let rounds =
         effort.compare_rates(|span| rate(MIRROR, fetched, span), |span| rate("", own, span))?;

@@ -12,6 +12,7 @@ use toml::Table;
 use super::client::Connection;
 use super::local_advisories::policy_for;
 use super::nginx::Certificate;
+use super::peer_tls::PeerTls;
 use super::process::{Process, free_address};
 use cratekeeper_bench::synthetic::{CLUSTER, token};
 
@@ -30,8 +31,8 @@ pub(crate) struct Setup<'a> {
     pub(crate) backup: Option<&'a Path>,
     pub(crate) cpus: Option<&'a str>,
     pub(crate) certificate: Option<&'a Certificate>,
-    /// If true, reads require a token.
-    pub(crate) authenticated: bool,
+    /// If true, reads need no token. Only for a comparison with a server that requires none.
+    pub(crate) is_public: bool,
     /// Lines for `[tarballs]`, to use an object store instead of a directory.
     pub(crate) tarballs: Option<Table>,
     /// The registries that the nodes mirror, by name.
@@ -59,6 +60,7 @@ pub(crate) struct Node {
 pub(crate) struct Nodes {
     pub(crate) nodes: Vec<Node>,
     scratch: PathBuf,
+    pub(crate) tls: PeerTls,
 }
 
 impl Nodes {
@@ -70,13 +72,14 @@ impl Nodes {
     ) -> anyhow::Result<Nodes> {
         std::fs::create_dir_all(scratch)?;
         std::fs::write(scratch.join("token"), token().as_str())?;
+        let tls = PeerTls::issue(binary, scratch)?;
         let mut peers = Vec::new();
         for _ in 0..setup.nodes {
             peers.push(free_address()?);
         }
         let mut nodes = Vec::new();
         for number in 0..setup.nodes {
-            let mut node = Node::lay_out(binary, scratch, number, &peers, setup)?;
+            let mut node = Node::lay_out(binary, scratch, number, &peers, &tls, setup)?;
             node.start()?;
             // The founding node must be ready before the others can join.
             if number == 0 {
@@ -87,7 +90,7 @@ impl Nodes {
         for node in &nodes {
             node.ready().await?;
         }
-        Ok(Nodes { nodes, scratch: scratch.to_owned() })
+        Ok(Nodes { nodes, scratch: scratch.to_owned(), tls })
     }
 
     /// Adds a node as a voter, then removes and stops it. Returns the seconds until it was ready.
@@ -100,7 +103,7 @@ impl Nodes {
         let tarballs = format!("kind = 'disk'\ndirectory = '{}/tarballs'", self.scratch.display());
         let setup =
             Setup { nodes: 2, tarballs: Some(toml::from_str(&tarballs)?), ..Setup::default() };
-        let mut node = Node::lay_out(binary, &scratch, 1, &peers, &setup)?;
+        let mut node = Node::lay_out(binary, &scratch, 1, &peers, &self.tls, &setup)?;
         let began = Instant::now();
         node.start()?;
         node.ready().await?;
@@ -129,7 +132,7 @@ impl Nodes {
         merge(setup.settings.get_or_insert_default(), toml::from_str(&identity)?);
 
         let peers = [first.peer, free_address()?];
-        let mut node = Node::lay_out(&first.binary, &scratch, 1, &peers, &setup)?;
+        let mut node = Node::lay_out(&first.binary, &scratch, 1, &peers, &self.tls, &setup)?;
         node.start()?;
         node.ready().await?;
         Ok(node)
@@ -162,6 +165,7 @@ impl Node {
         scratch: &Path,
         number: usize,
         peers: &[SocketAddr],
+        tls: &PeerTls,
         setup: &Setup<'_>,
     ) -> anyhow::Result<Node> {
         let (http, ops) = (free_address()?, free_address()?);
@@ -173,10 +177,12 @@ impl Node {
             .map(|(_, peer)| peer.to_string())
             .collect();
         let scheme = if setup.certificate.is_some() { "https" } else { "http" };
+        // Older releases are public by default, so `read_access` is always set.
         let mut config: Table = toml::from_str(&format!(
             "[node]\nname = 'node-{number}'\ndata_dir = '{data}'\ndrain_linger_seconds = 0\n\
              [http]\nlisten = '{http}'\npublic_url = '{scheme}://{http}'\n\
-             [peer]\nlisten = '{peer}'\nadvertise = '{peer}'\ninsecure = true\n\
+             [peer]\nlisten = '{peer}'\nadvertise = '{peer}'\n\
+             tls_ca = '{ca}'\ntls_certificate = '{certificate}'\ntls_key = '{key}'\n\
              [ops]\nlisten = '{ops}'\n\
              [cluster]\nid = '{CLUSTER}'\nstart = '{start}'\nadmin_token_file = '{scratch}/token'\n\
              [tarballs]\nkind = 'disk'\ndirectory = '{scratch}/tarballs'\n\
@@ -186,9 +192,12 @@ impl Node {
             formats = setup.formats,
             data = data.display(),
             peer = peers[number],
+            ca = tls.ca.display(),
+            certificate = tls.certificate.display(),
+            key = tls.key.display(),
             start = if number == 0 { "found" } else { "join" },
             scratch = scratch.display(),
-            access = if setup.authenticated { "authenticated" } else { "public" },
+            access = if setup.is_public { "public" } else { "authenticated" },
         ))?;
         let mut set = |section: &str, key: &str, value: toml::Value| {
             if let Some(section) = config.get_mut(section).and_then(toml::Value::as_table_mut) {

@@ -38,6 +38,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
         nodes: 1,
         formats: &["npm"],
         upstreams: Some(toml::from_str(&upstreams)?),
+        is_public: true,
         ..Setup::default()
     };
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;

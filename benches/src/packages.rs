@@ -25,11 +25,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
         client.ok(Method::PUT, "/npm/@measured%2fui", package).await?;
     }
     let asked = |path: &str, accept: &str| {
-        let headers = [("accept", accept), ("accept-encoding", "gzip")];
-        [RepeatedRequest {
-            path: path.to_owned(),
-            headers: headers.map(|(name, value)| (name, value.to_owned())).into(),
-        }]
+        [RepeatedRequest::with_token(path, &[("accept", accept), ("accept-encoding", "gzip")])]
     };
     let document = asked("/npm/@measured%2fui", "application/vnd.npm.install-v1+json");
     let index_file = asked("/index/me/as/measured", "*/*");

@@ -11,7 +11,7 @@ use super::Effort;
 use super::client::{Connection, download_all};
 use super::load::{LOAD, SERVER, h2load, read_rate};
 use super::nginx::{Certificate, Nginx};
-use super::node::{Nodes, Setup};
+use super::node::{Node, Nodes, Setup};
 use super::report::{Demand, Row};
 use cratekeeper_bench::package::frame;
 use cratekeeper_bench::public_files::PublicFiles;
@@ -41,8 +41,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let mirrored = write_upstream(&files)?;
 
     let upstreams = Some(files.upstreams(&["crate"], &certificate.certificate));
-    let mut setup =
-        Setup { nodes: 1, cpus: SERVER, authenticated: true, upstreams, ..Setup::default() };
+    let mut setup = Setup { nodes: 1, cpus: SERVER, upstreams, ..Setup::default() };
     let place = scratch.join("nodes");
     let mut plain = Nodes::start(&effort.cratekeeper, &place, &setup).await?;
     let mut client = plain.client(0).await?;
@@ -67,6 +66,12 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
         rows.push(row(what, &rounds, least));
     }
 
+    if let Some(binary) = &effort.previous {
+        let previous = Nodes::start(binary, &scratch.join("previous"), &setup).await?;
+        let nodes = [&plain.nodes[0], &previous.nodes[0]];
+        rows.push(compare_mirrors(effort, scratch, nodes, &mirrored).await?);
+    }
+
     plain.nodes[0].stop()?;
     setup.certificate = Some(&certificate);
     let secure = Nodes::start(&effort.cratekeeper, &place, &setup).await?;
@@ -75,7 +80,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
         (DOWNLOADS_WITH_TLS, &crates, 1.0),
         (MIRRORED_WITH_TLS, &mirrored, 1.0),
     ] {
-        let rate = |address, span| h2load(address, paths, Some(&secret), span, LOAD, scratch);
+        let rate = |address, span| h2load(address, paths, &secret, span, LOAD, scratch);
         let rounds = effort.race(&secure.nodes[0], rate, |span| rate(nginx.https, span)).await?;
         rows.push(row(what, &rounds, least));
     }
@@ -83,6 +88,24 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     drop(secure);
     rows.push(long_tail(effort, scratch).await?);
     Ok(rows)
+}
+
+/// Compares downloads of mirrored crates with those from the previous release.
+async fn compare_mirrors(
+    effort: &Effort,
+    scratch: &Path,
+    [current, previous]: [&Node; 2],
+    paths: &[String],
+) -> anyhow::Result<Row> {
+    download_all(previous.http, paths).await?;
+    previous.process()?.idle().await?;
+
+    let secret = token();
+    let rate = |address, span| {
+        read_rate(address, paths, &[("authorization", secret.as_str())], span, scratch)
+    };
+    let rounds = effort.race(current, rate, |span| rate(previous.http, span)).await?;
+    Ok(Row::paired(MIRRORED, "/s", "previous release", &rounds, Demand::Nothing))
 }
 
 /// Returns the paths at which the node mirrors the crates.
@@ -118,7 +141,7 @@ pub(crate) fn download_paths(prefix: &str, names: &[String]) -> Vec<String> {
 
 /// Downloads crates at random, which causes more turnover than a scan. The baseline is the same node: downloads of the CLI bypass its memory.
 async fn long_tail(effort: &Effort, scratch: &Path) -> anyhow::Result<Row> {
-    let setup = Setup { nodes: 1, cpus: SERVER, authenticated: true, ..Setup::default() };
+    let setup = Setup { nodes: 1, cpus: SERVER, ..Setup::default() };
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("long-tail"), &setup).await?;
     let count = if effort.is_tiny { CRATES } else { LONG_TAIL_CRATES };
     let names = Vec::from_iter((0..count).map(|number| format!("tail-{number}")));

@@ -42,7 +42,6 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let setup = Setup {
         nodes: 1,
         backup: Some(&backup),
-        authenticated: true,
         formats: &["image", "npm", "maven"],
         upstreams: Some(toml::from_str(&upstreams)?),
         issuers: Some(issuer.settings.clone()),

@@ -19,7 +19,7 @@ use super::node::{Nodes, Setup};
 use super::process::output;
 use super::report::{Demand, Row};
 use cratekeeper_bench::package::frame;
-use cratekeeper_bench::synthetic::Synthetic;
+use cratekeeper_bench::synthetic::{Synthetic, token};
 
 const LARGE: usize = 10 << 20;
 const LARGE_PATH: &str = "/api/v1/crates/large/1.0.0/download";
@@ -107,7 +107,7 @@ fn race(
     theirs: &str,
 ) -> anyhow::Result<Vec<(f64, f64)>> {
     let rate = |address, path: &str, span: Duration| {
-        let asked = RepeatedRequest { path: path.to_owned(), headers: Vec::new() };
+        let asked = RepeatedRequest::with_token(path, &[]);
         // wrk does not count the downloads that a round leaves unfinished.
         anyhow::Ok(wrk(address, &[asked], 4, 3 * span, LOAD, scratch)?.rate)
     };
@@ -127,7 +127,10 @@ pub(crate) async fn memory_of_transfers(
     let (before, _) = process.memory()?;
     let standing = (0..CONCURRENT_DOWNLOADS).map(async |_| {
         let mut stream = tokio::net::TcpStream::connect(nodes.nodes[0].http).await?;
-        let head = format!("GET {path} HTTP/1.1\r\nhost: registry\r\n\r\n");
+        let head = format!(
+            "GET {path} HTTP/1.1\r\nhost: registry\r\nauthorization: {}\r\n\r\n",
+            token().as_str()
+        );
         tokio::io::AsyncWriteExt::write_all(&mut stream, head.as_bytes()).await?;
         stream.readable().await?;
         anyhow::Ok(stream)
@@ -221,7 +224,9 @@ impl Fetcher {
         );
         std::fs::write(project.join("Cargo.toml"), manifest)?;
         let home = tempfile::tempdir_in("/dev/shm")?;
-        let config = format!("[registries.measured]\nindex = \"{index}\"\n");
+        let config = format!(
+            "[registries.measured]\nindex = \"{index}\"\ncredential-provider = \"cargo:token\"\n"
+        );
         std::fs::write(home.path().join("config.toml"), config)?;
         let fetcher = Fetcher {
             project,
@@ -239,6 +244,7 @@ impl Fetcher {
             .args(arguments)
             .current_dir(&self.project)
             .env("CARGO_HOME", self.home.path())
+            .env("CARGO_REGISTRIES_MEASURED_TOKEN", token().as_str())
             .env("CARGO_HTTP_CAINFO", &self.certificate);
         command
     }
@@ -260,9 +266,8 @@ impl Fetcher {
 fn many_connections(effort: &Effort, scratch: &Path, nodes: &Nodes) -> anyhow::Result<Vec<Row>> {
     let process = nodes.nodes[0].process()?;
     let (before, _) = process.memory()?;
-    let asked: Vec<RepeatedRequest> = (1..100)
-        .map(|number| RepeatedRequest { path: Synthetic::path(number), headers: Vec::new() })
-        .collect();
+    let asked: Vec<RepeatedRequest> =
+        (1..100).map(|number| RepeatedRequest::with_token(&Synthetic::path(number), &[])).collect();
     // `wrk` fails if any request fails.
     let read = wrk(nodes.nodes[0].http, &asked, MANY, effort.span, LOAD, scratch)?;
     let (after, _) = process.memory()?;

@@ -61,7 +61,7 @@ pub(crate) async fn measure_changes(effort: &Effort) -> anyhow::Result<Vec<Row>>
         Some(binary) => Some(Nodes::start(binary, &scratch.join("previous"), &setup).await?),
         None => None,
     };
-    let etcd = Etcd::start(scratch).await?;
+    let etcd = Etcd::start(scratch, &current.tls).await?;
 
     // Meanwhile, the nodes check the files of the restored events.
     for nodes in previous.iter().chain([&current]) {
@@ -85,10 +85,29 @@ pub(crate) async fn measure_changes(effort: &Effort) -> anyhow::Result<Vec<Row>>
         Row::paired(CHANGES, "/s", baseline, rounds, Demand::AtLeast(least))
     };
     let mut rows = vec![row("etcd put", &with_etcd, 0.9)];
-    if previous.is_some() {
+    if let Some(older) = &previous {
         rows.push(row("previous release", &with_previous, 1.0));
+        rows.push(compare_publishes(effort, &current, older).await?);
     }
     Ok(rows)
+}
+
+async fn compare_publishes(
+    effort: &Effort,
+    current: &Nodes,
+    previous: &Nodes,
+) -> anyhow::Result<Row> {
+    let ((count, span), mut rounds) = (effort.short_rounds(), Vec::new());
+    let publishes = async |nodes: &Nodes, round| {
+        let clients = publishers(PUBLISHERS, round, async |number| nodes.client(number).await);
+        rate(clients.await?, span, publish).await
+    };
+    for round in 0..count {
+        rounds.push((publishes(current, round).await?, publishes(previous, round).await?));
+    }
+
+    let what = "publish of 10 KiB, three nodes, 64 clients";
+    Ok(Row::paired(what, "/s", "previous release", &rounds, Demand::Nothing))
 }
 
 /// Measures changes and publishes on a disk with a journal.
@@ -164,7 +183,7 @@ async fn small_changes(
     clients: &[usize],
     place: &str,
 ) -> anyhow::Result<Vec<Row>> {
-    let etcd = Etcd::start(scratch).await?;
+    let etcd = Etcd::start(scratch, &nodes.tls).await?;
     let ((count, span), mut rows) = (effort.short_rounds(), Vec::new());
     for &clients in clients {
         let mut rounds = Vec::new();

@@ -96,7 +96,6 @@ impl Site {
         let setup = Setup {
             nodes: NODES,
             backup: Some(&backup),
-            authenticated: true,
             tarballs: Some(garage.tarballs_at(relay.address)?),
             upstreams: Some(upstream.settings()?),
             issuers: Some(issuer.settings.clone()),

@@ -32,8 +32,12 @@ pub(super) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let directory = tempfile::tempdir()?;
     let (scratch, debian) = (directory.path(), Repository::of_this_machine()?);
     let upstreams = format!("[debian]\nformat = 'file'\nkind = 'apt'\nindex = '{}'\n", debian.url);
-    let setup =
-        Setup { nodes: 1, upstreams: Some(toml::from_str(&upstreams)?), ..Setup::default() };
+    let setup = Setup {
+        nodes: 1,
+        upstreams: Some(toml::from_str(&upstreams)?),
+        is_public: true,
+        ..Setup::default()
+    };
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;
     let node = &nodes.nodes[0];
     let (cacher, cacher_url) = start_cacher(&scratch.join("cacher"), &debian.url).await?;

@@ -97,6 +97,7 @@ impl Rounds {
             nodes: 1,
             formats: &["image"],
             upstreams: Some(toml::from_str(&settings)?),
+            is_public: true,
             ..Setup::default()
         };
         let nodes =
