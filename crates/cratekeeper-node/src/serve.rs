@@ -41,7 +41,7 @@ use cratekeeper_web::PageState;
 use metrics_exporter_prometheus::PrometheusHandle;
 pub(crate) use refill_claim::claim_for_refill;
 pub(crate) use restore_plan::{RestoreGap, RestorePlan};
-pub(crate) use restoring::{StorePlace, claim_for};
+pub(crate) use restoring::{StorePlace, restore_order};
 pub(crate) use signals::Stop;
 pub(crate) use store::TakeOver;
 #[cfg(feature = "simulation")]

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use cratekeeper_backup::{Archive, RestoredPackages, Target, Until, order};
+use cratekeeper_backup::{Archive, RestoredPackages, Target, Until};
 use cratekeeper_base::random_bytes;
 use cratekeeper_cluster::{NodeRole, RestoreOutcome};
 use cratekeeper_domain::words::{counted, plural};
@@ -90,15 +90,9 @@ pub(super) async fn run(mut arguments: RestoreArguments, global: &Global) -> any
 
     let store = serve::open_store(&settings.tarballs).await?;
     let plan = Box::pin(RestorePlan::new(archive, until)).await?;
-    // A directory with a node is refused below.
-    let has_node = cratekeeper_cluster::has_node(&settings.data_dir)?;
-    if !has_node {
-        // The claim checks this too, but only after the events are written to the data directory.
-        plan.must_not_drop_saved_events(&store).await?;
-    }
-    let (archive, target) = (plan.archive.clone(), plan.target);
-    let (start, admin) =
-        restored_start(&config, &archive.manifest.owner.cluster).context(InvalidConfiguration)?;
+    let target = plan.target;
+    let (start, admin) = restored_start(&config, &plan.archive.manifest.owner.cluster)
+        .context(InvalidConfiguration)?;
     settings.start = start;
 
     let progress = Progress::show("restoring", 0, target.sequence)?;
@@ -109,12 +103,13 @@ pub(super) async fn run(mut arguments: RestoreArguments, global: &Global) -> any
     let reported = Arc::new(Mutex::new((RestoredPackages::default(), RestoreGap::default())));
     let found = reported.clone();
     let report = Arc::new(move |packages, gap| *found.lock() = (packages, gap));
-    let claim = serve::claim_for(plan, place, take_over, report);
-    let mut order = order(archive, target, claim, tell);
+    let mut order = serve::restore_order(plan, place, take_over, report, tell);
 
     let token_file = arguments.new_admin_token_file.as_deref();
-    // With a node, the token would never work, and its file would prevent the next attempt.
-    if let Some(file) = token_file.filter(|_| !has_node) {
+    // A directory with a node is refused below. The token would never work, and its file would prevent the next attempt.
+    if let Some(file) = token_file
+        && !cratekeeper_cluster::has_node(&settings.data_dir)?
+    {
         order.admin_token = Some(new_admin_token(&settings, admin, file)?);
     }
     let began = Instant::now();

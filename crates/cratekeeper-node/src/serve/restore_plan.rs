@@ -10,7 +10,6 @@ use cratekeeper_store::Store;
 use super::in_use::must_be_unused;
 use super::store::{TakeOver, claim_restored, current_owner, must_allow_take_over};
 
-#[derive(Clone)]
 pub(crate) struct RestorePlan {
     pub(crate) archive: Archive,
     pub(crate) target: Target,
@@ -37,10 +36,7 @@ impl RestorePlan {
 
     /// Fails if the store has saved events that the backup lacks, unless the operator has chosen where to end. They are never added, because every
     /// writer of the store can forge them. Also fails if they are unreadable, because they may be newer.
-    pub(crate) async fn must_not_drop_saved_events(
-        &self,
-        store: &Store,
-    ) -> Result<(), StoreProblem> {
+    async fn must_not_drop_saved_events(&self, store: &Store) -> Result<(), StoreProblem> {
         let end = self.archive.manifest.last_sequence;
         if self.target.sequence < end || matches!(self.until, Until::Sequence(_) | Until::Chain(_))
         {
@@ -59,13 +55,19 @@ impl RestorePlan {
         }
     }
 
-    /// Fails if the claim of a configured restore for `cluster` would. Changes neither the claim nor any data.
-    pub(super) async fn check(&self, store: &Store, cluster: &str) -> Result<(), StoreProblem> {
-        let Some(holder) = current_owner(store).await? else {
+    /// Fails if the claim would drop saved events. For a configured restore, also fails if `cluster` may not take the store. Changes nothing.
+    pub(super) async fn check(
+        &self,
+        store: &Store,
+        cluster: &str,
+        take_over: TakeOver,
+    ) -> Result<(), StoreProblem> {
+        let holder = current_owner(store).await?;
+        let Some(holder) = holder.filter(|_| take_over == TakeOver::Configured) else {
             return self.must_not_drop_saved_events(store).await;
         };
         let from = self.configured_origin(store, holder.history.as_deref()).await?;
-        must_allow_take_over(store, &holder, cluster, &from, TakeOver::Configured).await?;
+        must_allow_take_over(store, &holder, cluster, &from, take_over).await?;
 
         let compared = self.must_not_drop_saved_events(store).await;
         if compared.is_err() {

@@ -42,30 +42,20 @@ pub(super) async fn configured(
     let key = if *until == Until::End { "cluster.restore_from" } else { "cluster.restore_until" };
     let mut plan = Box::pin(RestorePlan::new(archive, *until)).await.context(key)?;
     plan.replaces.clone_from(replaces);
-    let (archive, target) = (plan.archive.clone(), plan.target);
     tracing::warn!(
-        place = archive.record_store.describe(),
-        cluster = archive.manifest.owner.cluster,
-        events = target.sequence,
+        place = plan.archive.record_store.describe(),
+        cluster = plan.archive.manifest.owner.cluster,
+        events = plan.target.sequence,
         "if no peer is in a cluster, this node founds one from this backup"
     );
     let place = StorePlace::new(settings, store);
-    let take_over = TakeOver::Configured;
-    let claim = claim_for(plan.clone(), place, take_over, Arc::new(report));
-
-    let checked = Arc::new((plan, store.for_restore()));
-    let check: StoreCheck = Arc::new(move |owner| {
-        let checked = checked.clone();
-        Box::pin(async move { Box::pin(checked.0.check(&checked.1, &owner.cluster)).await })
-    });
 
     // The old token may be lost with the volumes, and the chart then generates another one.
     let id = TokenId::from_random(random_bytes());
     Ok(Some(Restore {
-        check_store: Some(check),
         admin_token: admin_token.as_ref().map(|token| (admin.clone(), id, token.hash())),
         is_admin_token_optional: true,
-        ..order(archive, target, claim, Arc::new(|_| {}))
+        ..restore_order(plan, place, TakeOver::Configured, Arc::new(report), Arc::new(|_| {}))
     }))
 }
 
@@ -100,15 +90,36 @@ impl StorePlace {
     }
 }
 
-/// Returns the check that transfers the tarball store from the cluster of the backup. Then it copies the packages there which the backup
-/// contains, and passes the result to `report`. An interrupted restore does both again.
-pub(crate) fn claim_for(
+/// Receives what a restore has copied, and what it has lost.
+type Report = Arc<dyn Fn(RestoredPackages, RestoreGap) + Send + Sync>;
+
+/// Returns the restore of `plan`, without a new admin token. `progress` receives the number of restored events.
+pub(crate) fn restore_order(
     plan: RestorePlan,
     to: StorePlace,
     take_over: TakeOver,
-    report: Arc<dyn Fn(RestoredPackages, RestoreGap) + Send + Sync>,
-) -> StoreCheck {
+    report: Report,
+    progress: Arc<dyn Fn(u64) + Send + Sync>,
+) -> Restore {
     let (plan, to) = (Arc::new(plan), Arc::new(to));
+    let claim = claim_for(plan.clone(), to.clone(), take_over, report);
+    let restore = order(plan.archive.clone(), plan.target, claim, progress);
+
+    let check: StoreCheck = Arc::new(move |owner| {
+        let (plan, to) = (plan.clone(), to.clone());
+        Box::pin(async move { Box::pin(plan.check(&to.store, &owner.cluster, take_over)).await })
+    });
+    Restore { check_store: Some(check), ..restore }
+}
+
+/// Returns the check that transfers the tarball store from the cluster of the backup. Then it copies the packages there which the backup
+/// contains, and passes the result to `report`. An interrupted restore does both again.
+fn claim_for(
+    plan: Arc<RestorePlan>,
+    to: Arc<StorePlace>,
+    take_over: TakeOver,
+    report: Report,
+) -> StoreCheck {
     // The node calls this from its own runtime, but the client of the backup's bucket belongs to the current one.
     let runtime = Handle::current();
     Arc::new(move |owner| {
