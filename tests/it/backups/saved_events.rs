@@ -4,7 +4,9 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use cratekeeper_tests::{Cli, Cluster, S3Server, Scratch, Setup, path_text, wait_for, wait_until};
+use cratekeeper_tests::{
+    Cli, Client, Cluster, S3Server, Scratch, Setup, path_text, wait_for, wait_until,
+};
 use serde_json::Value;
 
 use super::{copy, end_of_backup, lose_everything, publish, write};
@@ -50,6 +52,31 @@ async fn wait_saved(cluster: &Cluster, store: &Path) -> Value {
             .then_some(manifest)
     })
     .await
+}
+
+/// A lost volume, whose saved events have an account that its backup lacks.
+struct StaleBackup {
+    cluster: Cluster,
+    backup: PathBuf,
+    /// Last event of the backup.
+    end: u64,
+    intruder: Client,
+}
+
+impl StaleBackup {
+    async fn new(setup: Setup) -> StaleBackup {
+        let mut cluster = setup.start().await;
+        let (admin, backup) = (cluster.admin(), cluster.scratch.path().join("backup"));
+        wait_saved(&cluster, &cluster.store()).await;
+        publish(&admin, "kept", 1).await;
+        let end = admin.sequence().await;
+        cluster.cli("backup create --to").arg(&backup).ok().await;
+
+        let intruder = admin.publisher("intruder").await;
+        cluster.nodes[0].stop().await;
+        cluster.nodes[0].wipe();
+        StaleBackup { cluster, backup, end, intruder }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -104,16 +131,9 @@ async fn a_restore_stops_if_the_bucket_has_newer_events() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_configured_restore_ends_at_the_backup_only_on_request() {
-    let mut cluster = Setup::nodes(1).start().await;
+    let StaleBackup { mut cluster, backup, end, intruder } =
+        StaleBackup::new(Setup::nodes(1)).await;
     let (admin, store) = (cluster.admin(), cluster.store());
-    let backup = cluster.scratch.path().join("backup");
-    wait_saved(&cluster, &store).await;
-    publish(&admin, "kept", 1).await;
-    let end = admin.sequence().await;
-    cluster.cli("backup create --to").arg(&backup).ok().await;
-    let intruder = admin.publisher("intruder").await;
-    cluster.nodes[0].stop().await;
-    cluster.nodes[0].wipe();
     let (claim, folder) = (fs::read(store.join("CLUSTER")).unwrap(), current_folder(&store));
 
     cluster.nodes[0].set("cluster.restore_from", path_text(&backup));
@@ -131,6 +151,29 @@ async fn a_configured_restore_ends_at_the_backup_only_on_request() {
     wait_saved(&cluster, &store).await;
     let dropped = Cli::new("backup verify --output json").arg(&folder).ok().await;
     assert!(serde_json::from_str::<Value>(&dropped).unwrap()["sequence"].as_u64() > Some(end));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_interrupted_restore_also_stops_for_newer_events() {
+    let StaleBackup { mut cluster, backup, intruder, .. } =
+        StaleBackup::new(Setup::nodes(1).faulty()).await;
+    let (node, folder) = (&cluster.nodes[0], current_folder(&cluster.store()));
+
+    // At the second point, the interrupted restore already holds the store.
+    for point in ["restore-marked", "restore-claimed"] {
+        node.abort_at(point).await;
+        let first = node.faulty_cli("restore --take-over-store --from").arg(&backup);
+        first.arg(end_of_backup(&backup)).arg("--config").arg(node.config()).run().await;
+        node.disarm().await;
+
+        let refusal = restore(&cluster, 0, &backup).fails().await;
+        assert!(refusal.contains("has newer events"), "{point}: {refusal}");
+        assert!(node.directory.join("RESTORING").exists(), "{point}");
+    }
+
+    restore(&cluster, 0, &folder).ok().await;
+    cluster.nodes[0].start_and_wait().await;
+    intruder.download("kept", "1.0.0").await.expect_status(200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -265,16 +308,9 @@ async fn other_users_cannot_read_saved_events() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_configured_restore_replaces_only_the_history_that_it_names() {
-    let mut cluster = Setup::nodes(1).start().await;
+    let StaleBackup { mut cluster, backup, end, intruder } =
+        StaleBackup::new(Setup::nodes(1)).await;
     let (admin, store) = (cluster.admin(), cluster.store());
-    let backup = cluster.scratch.path().join("backup");
-    wait_saved(&cluster, &store).await;
-    publish(&admin, "kept", 1).await;
-    let end = admin.sequence().await;
-    cluster.cli("backup create --to").arg(&backup).ok().await;
-    let intruder = admin.publisher("intruder").await;
-    cluster.nodes[0].stop().await;
-    cluster.nodes[0].wipe();
     restore(&cluster, 0, &store.join("events")).ok().await;
     cluster.nodes[0].start_and_wait().await;
     let saved = wait_saved(&cluster, &store).await;
