@@ -8,6 +8,7 @@ mod losses;
 mod lost_files;
 mod refills;
 mod saved_events;
+mod slow_volumes;
 mod webhook_positions;
 
 use std::path::{Path, PathBuf};
@@ -279,6 +280,7 @@ async fn backups_inside_the_data_directory_are_refused() {
     assert!(refusal.contains("expected a location outside node.data_dir"), "{refusal}");
     check("../backup").ok().await;
 
+    std::fs::create_dir_all(&node.directory).expect("the test's directory is writable");
     std::os::unix::fs::symlink(&node.directory, cluster.scratch.path().join("link"))
         .expect("a link");
     let linked = cluster.scratch.path().join("link/backup");

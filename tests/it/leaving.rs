@@ -1,11 +1,11 @@
 //! How nodes with the same configuration form a cluster, how they leave, and how they exit when they cannot continue.
 
 use std::os::unix::net::UnixDatagram;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Cli, Package, Process, Setup, cratekeeper, figure, wait_until, wait_until_within,
+    Cli, Package, Process, Scratch, Setup, cratekeeper, figure, wait_until, wait_until_within,
 };
 use serde_json::json;
 
@@ -69,6 +69,14 @@ async fn draining_needs_write_access_to_the_data_directory() {
     assert!(!names.iter().any(|name| name.starts_with("drain")), "{names:?}");
 }
 
+/// Compiles C code for `LD_PRELOAD`.
+pub(crate) async fn build_library(scratch: &Scratch, code: &str) -> PathBuf {
+    let [source, library] = ["preload.c", "preload.so"].map(|name| scratch.path().join(name));
+    std::fs::write(&source, code).expect("the test's directory is writable");
+    Cli::of(Path::new("cc")).args(["-shared", "-fPIC", "-o"]).arg(&library).arg(&source).ok().await;
+    library
+}
+
 /// A library to preload, with which creating and deleting the proof of a drain hang.
 const HUNG_VOLUME: &str = r#"
 #include <fcntl.h>
@@ -82,9 +90,7 @@ int unlink(const char *path) { hang(path); return unlinkat(AT_FDCWD, path, 0); }
 #[tokio::test(flavor = "multi_thread")]
 async fn drain_gives_up_on_a_hung_volume() {
     let mut cluster = Setup::nodes(1).start().await;
-    let [source, library] = ["hung.c", "hung.so"].map(|name| cluster.scratch.path().join(name));
-    std::fs::write(&source, HUNG_VOLUME).expect("the test's directory is writable");
-    Cli::of(Path::new("cc")).args(["-shared", "-fPIC", "-o"]).arg(&library).arg(&source).ok().await;
+    let library = build_library(&cluster.scratch, HUNG_VOLUME).await;
     let node = &mut cluster.nodes[0];
     node.kill();
     node.env("LD_PRELOAD", &library.display().to_string());

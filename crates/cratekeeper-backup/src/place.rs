@@ -2,16 +2,14 @@
 
 use std::path::{Component, Path, PathBuf};
 use std::sync::mpsc;
+use std::thread;
 use std::time::Duration;
-use std::{fs, thread};
 
 use anyhow::{Context, ensure};
 use cratekeeper_store::{RecordStore, S3Options};
 
-/// Time limit for reading symbolic links. A share that hangs must not prevent a start.
+/// Time limit for following symbolic links during a start.
 const LINKS_TIMEOUT: Duration = Duration::from_secs(1);
-/// Links that are nested more deeply are not followed, because they may form a loop.
-const LINK_DEPTH_MAX: u8 = 8;
 
 /// Does not implement `Debug`, because it contains secrets.
 #[derive(Clone)]
@@ -47,13 +45,21 @@ impl PlaceSettings {
         }
     }
 
+    /// Follows symbolic links, so it blocks while a volume hangs.
     pub fn is_below(&self, directory: &Path) -> bool {
-        let PlaceSettings::Directory(place) = self else {
+        matches!(self, PlaceSettings::Directory(place) if real_path(place).starts_with(real_path(directory)))
+    }
+
+    /// Like [`PlaceSettings::is_below`], for a start, which a hung share must not prevent. A slow location counts as another volume.
+    pub fn is_below_unless_slow(&self, directory: &Path) -> bool {
+        if matches!(self, PlaceSettings::S3(_)) {
             return false;
-        };
-        real_path(place)
-            .zip(real_path(directory))
-            .is_some_and(|(place, directory)| place.starts_with(directory))
+        }
+
+        let (place, directory) = (self.clone(), directory.to_owned());
+        let (sender, receiver) = mpsc::channel();
+        drop(thread::Builder::new().spawn(move || sender.send(place.is_below(&directory))));
+        receiver.recv_timeout(LINKS_TIMEOUT).unwrap_or(false)
     }
 
     pub async fn open(&self) -> anyhow::Result<RecordStore> {
@@ -68,32 +74,16 @@ impl PlaceSettings {
     }
 }
 
-/// Returns the absolute path without symbolic links. Unlike for `canonicalize`, it does not have to exist yet. Returns `None` for a slow share,
-/// which is another volume.
-fn real_path(path: &Path) -> Option<PathBuf> {
-    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    let (sender, receiver) = mpsc::channel();
-    drop(thread::Builder::new().spawn(move || sender.send(resolve(&path, LINK_DEPTH_MAX))));
-    receiver.recv_timeout(LINKS_TIMEOUT).ok()
-}
-
-/// Resolves `..`, and links up to this depth.
-fn resolve(path: &Path, depth: u8) -> PathBuf {
-    let mut real = PathBuf::new();
-    for component in path.components() {
-        if component == Component::ParentDir {
-            real.pop();
-            continue;
+/// Like `canonicalize`, for a path whose end may not exist yet.
+fn real_path(path: &Path) -> PathBuf {
+    let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    absolute.components().fold(PathBuf::new(), |mut real, component| {
+        match component {
+            Component::ParentDir => _ = real.pop(),
+            _ => real.push(component),
         }
-        real.push(component);
-        if 0 < depth
-            && let Ok(target) = fs::read_link(&real)
-        {
-            real.pop();
-            real = resolve(&real.join(target), depth - 1);
-        }
-    }
-    real
+        real.canonicalize().unwrap_or(real)
+    })
 }
 
 #[cfg(test)]

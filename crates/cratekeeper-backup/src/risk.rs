@@ -51,7 +51,9 @@ impl StorageLayout {
 /// Returns whether `place` would be lost together with `other`.
 fn overlap(place: &PlaceSettings, other: &PlaceSettings) -> Overlap {
     match (place, other) {
-        (_, PlaceSettings::Directory(directory)) if place.is_below(directory) => Overlap::Certain,
+        (_, PlaceSettings::Directory(directory)) if place.is_below_unless_slow(directory) => {
+            Overlap::Certain
+        }
         (PlaceSettings::Directory(_), PlaceSettings::Directory(_)) => Overlap::Possible,
         (PlaceSettings::S3(one), PlaceSettings::S3(other)) if one.bucket == other.bucket => {
             if one.endpoint == other.endpoint { Overlap::Certain } else { Overlap::Possible }

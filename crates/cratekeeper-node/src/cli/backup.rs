@@ -140,9 +140,9 @@ async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Resu
     let position = source.position(0).await?;
     let is_opted_out = position.packages.is_some_and(|it| it.opted_out)
         || stores.is_some_and(|it| {
-            // Nothing else has a copy of packages that are on the volume that this backup rescues.
+            // The opt-out does not apply to packages that would be lost with the rescued volume.
             let is_rescued =
-                arguments.data_dir.as_ref().is_some_and(|data| it.tarballs.is_below(data));
+                arguments.data_dir.as_ref().is_some_and(|data| it.tarballs.place().is_below(data));
             !it.copies_packages && !is_rescued
         });
     let packages = arguments.with_packages || !(arguments.without_packages || is_opted_out);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -79,11 +79,8 @@ pub(crate) struct Settings {
 
 impl Settings {
     pub(crate) fn storage_layout(&self) -> StorageLayout {
-        let store = match &self.tarballs {
-            TarballSettings::Disk(directory) => PlaceSettings::Directory(directory.clone()),
-            TarballSettings::S3(options) => PlaceSettings::S3(options.clone()),
-        };
-        StorageLayout::new(&self.data_dir, &store, self.backup.as_ref().map(|backup| &backup.to))
+        let backup = self.backup.as_ref().map(|backup| &backup.to);
+        StorageLayout::new(&self.data_dir, &self.tarballs.place(), backup)
     }
 
     /// Sizes the caches and databases of this process. Call this before the node opens its data.
@@ -140,8 +137,11 @@ pub(crate) enum TarballSettings {
 }
 
 impl TarballSettings {
-    pub(crate) fn is_below(&self, directory: &Path) -> bool {
-        matches!(self, TarballSettings::Disk(store) if PlaceSettings::Directory(store.clone()).is_below(directory))
+    pub(crate) fn place(&self) -> PlaceSettings {
+        match self {
+            TarballSettings::Disk(directory) => PlaceSettings::Directory(directory.clone()),
+            TarballSettings::S3(options) => PlaceSettings::S3(options.clone()),
+        }
     }
 }
 

@@ -98,7 +98,10 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
         reads_without_quorum: registry::reads_without_quorum(&config.registry)?,
         cache: cache::settings(&config.cache, &data_dir, backup.as_ref())?,
         backup,
-        events_in_bucket: config.backup.events_in_bucket.unwrap_or(!tarballs.is_below(&data_dir)),
+        events_in_bucket: config
+            .backup
+            .events_in_bucket
+            .unwrap_or_else(|| !tarballs.place().is_below_unless_slow(&data_dir)),
         restore: backup::restore(config, &tarballs)?,
         tarballs,
         log: log::settings(&config.log)?,

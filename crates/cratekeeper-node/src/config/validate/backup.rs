@@ -66,7 +66,7 @@ pub(super) fn settings(
         return Ok(None);
     };
     let to = at("backup.to", to, access(config, tarballs)?)?;
-    if to.is_below(Path::new(&config.node.data_dir)) {
+    if to.is_below_unless_slow(Path::new(&config.node.data_dir)) {
         let expected = "a location outside node.data_dir, so that the backups survive its loss";
         bail!(invalid("backup location", to.describe(), expected, "backup.to"));
     }

@@ -29,7 +29,7 @@ pub(super) fn settings(
             error("a directory outside of node.data_dir, or `cache` in it")
         );
         ensure!(
-            !backup.is_some_and(|backup| backup.to.is_below(directory)),
+            !backup.is_some_and(|backup| backup.to.is_below_unless_slow(directory)),
             error("a directory that does not contain backup.to")
         );
     }
