@@ -229,8 +229,6 @@ impl Slot {
             text("peer.insecure", "true"),
             // The checks cover anonymous reads and rustdoc, as well as tokens.
             text("registry.read_access", "public"),
-            // Saving reads the log on a real thread, so a seed would not repeat its run.
-            text("backup.events_in_bucket", "false"),
             text("cluster.start", if self.founds { "found" } else { "join" }),
             text("cluster.id", "simulated"),
             text("cluster.peers", &format!("[{}]", peers.join(","))),

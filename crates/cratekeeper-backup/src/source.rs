@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use anyhow::{Context, anyhow};
+use anyhow::{Context, ensure};
 use bytes::Bytes;
 use cratekeeper_api::{CheckedTarballs, MetadataFile, PackagesAt};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::{BATCHES_WAITING, BackupApi, Batches, Position};
 use cratekeeper_cluster::{Cluster, StoppedNode};
 use cratekeeper_downloads::LAST_USES;
@@ -155,26 +156,26 @@ pub fn packages_at(store: &Store, in_backups: bool) -> PackagesAt {
     PackagesAt { location: store.describe(), in_backups, opted_out: !in_backups }
 }
 
-/// Reads on a separate thread until everything is read or the receiver is dropped.
+/// Reads in the background until everything is read or the receiver is dropped.
 fn pump(
     mut after: u64,
     until: u64,
-    read: impl Fn(u64) -> anyhow::Result<Vec<Bytes>> + Send + 'static,
+    read: impl Fn(u64) -> anyhow::Result<Vec<Bytes>> + Clone + Send + 'static,
 ) -> Batches {
     let (sender, receiver) = mpsc::channel(BATCHES_WAITING);
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "it waits for the receiver, so it needs a thread even in a simulation"
-    )]
-    tokio::task::spawn_blocking(move || {
+    tokio::spawn(async move {
         while after < until {
-            let batch = read(after).and_then(|records| match records.len() {
-                0 => Err(anyhow!("the event log ends at {after}, before {until}")),
-                _ => Ok(records),
+            let read = read.clone();
+            let reading = spawn_blocking(move || {
+                let records = read(after)?;
+                ensure!(!records.is_empty(), "the event log ends at {after}, before {until}");
+                Ok(records)
             });
+            let batch = reading.await.map_err(anyhow::Error::new).flatten();
+
             let failed = batch.is_err();
             after += batch.as_ref().map_or(0, |records| records.len() as u64);
-            let sent = sender.blocking_send(batch.context("read the event log")).is_ok();
+            let sent = sender.send(batch.context("read the event log")).await.is_ok();
             if failed || !sent {
                 return;
             }
