@@ -13,8 +13,8 @@ use toml::{Table, Value};
 
 use self::clients::Client;
 pub(crate) use self::source::LastSources;
-use super::file::{ConfigFile, Upstream};
-use super::presets::{PRESETS, Preset, advisories_for, expanded};
+use super::file::{ConfigFile, Policy, Upstream};
+use super::presets::{PRESETS, Preset, add_advisories, expanded};
 
 #[derive(Debug, Args)]
 pub(crate) struct MirrorArguments {
@@ -182,10 +182,11 @@ fn keys(sections: &Sections, explicit: &ConfigFile) -> Table {
         upstreams.insert((*name).to_owned(), keys.into());
     }
 
-    let mut policy = Table::new();
-    for (key, source) in formats(sections, explicit).filter_map(|it| advisories_for(&it)) {
-        policy.insert(key.to_owned(), source.into());
+    let mut sources = Policy::default();
+    for format in formats(sections, explicit) {
+        add_advisories(&mut sources, &format);
     }
+    let policy = Table::try_from(sources).expect("a section is plain data");
 
     let both = [("upstream", upstreams), ("policy", policy)].into_iter();
     both.filter(|(_, keys)| !keys.is_empty())

@@ -1,7 +1,7 @@
 //! Well-known registries. Their name as the `index` of an upstream, such as `docker.io`, stands for their URL and the other keys that they need.
 //! The sources of advisories about their packages are here, too.
 
-use super::file::{ConfigFile, Upstream};
+use super::file::{ConfigFile, Policy, Upstream};
 
 const RUSTSEC: &str = "https://codeload.github.com/rustsec/advisory-db/tar.gz/refs/heads/main";
 const OSV: &str = "https://osv-vulnerabilities.storage.googleapis.com/";
@@ -103,22 +103,20 @@ pub(super) fn expanded(keys: &Upstream) -> Upstream {
     }
 }
 
-/// Returns the key in `[policy]` and the public source for the advisories that an upstream of this format needs.
-pub(super) fn advisories_for(format: &str) -> Option<(&'static str, &'static str)> {
-    match format {
-        "crate" => Some(("advisories", RUSTSEC)),
-        "image" | "file" => None,
-        _ => Some(("osv", OSV)),
-    }
+/// Adds the public source of the advisories that an upstream of this format needs, unless the policy names one.
+pub(super) fn add_advisories(policy: &mut Policy, format: &str) {
+    let (key, source) = match format {
+        "crate" => (&mut policy.advisories, RUSTSEC),
+        "image" | "file" => return,
+        _ => (&mut policy.osv, OSV),
+    };
+    key.get_or_insert_with(|| source.to_owned());
 }
 
 /// Sets the sources of advisories that online upstreams need, unless the operator has. Offline ones get theirs from bundles.
 pub(super) fn imply_advisories(config: &mut ConfigFile) {
-    let online = config.upstream.values().filter(|keys| !keys.offline);
-    for (key, source) in online.filter_map(|keys| advisories_for(&expanded(keys).format)) {
-        let policy = &mut config.policy;
-        let value = if key == "osv" { &mut policy.osv } else { &mut policy.advisories };
-        value.get_or_insert_with(|| source.to_owned());
+    for keys in config.upstream.values().filter(|keys| !keys.offline) {
+        add_advisories(&mut config.policy, &expanded(keys).format);
     }
 }
 
