@@ -719,7 +719,7 @@ pub(super) struct SignIn {
     /// Has no effect. A missing `groups_claim` always means that the person has no groups.
     pub(super) omits_empty_groups: bool,
     /// Claims that a person must have to sign in, as `name=value`. A value can have alternatives, and `*` at their ends, as in
-    /// `groups_direct=acme|acme/*`. Google, gitlab.com and Microsoft's shared tenants need one that names your company, such as `hd=example.com`.
+    /// `groups_direct=acme|acme/*`. Google and gitlab.com need one that names your company, such as `hd=example.com`.
     #[serde(deserialize_with = "list")]
     pub(super) required_claims: Vec<String>,
     /// Groups whose members are administrators.
