@@ -242,8 +242,8 @@ pub(crate) enum TakeOver {
     /// An operator, on the command line, for this restore only.
     Asked,
     /// The configuration of a cluster with the same ID, after all its peers have reported that they are in no cluster. Applies only
-    /// if the store belongs to the exact history of the backup or to the one that `cluster.restore_replaces` names, and no living cluster uses it. A setting that was left in the
-    /// configuration must not undo a later restore.
+    /// if no living cluster uses the store. The store must also belong to the backup's history, or to the one in `cluster.restore_replaces`,
+    /// so that a forgotten setting cannot undo a later restore.
     Configured,
     No,
 }

@@ -132,7 +132,7 @@ fn leads(cluster: &Cluster) -> bool {
     cluster.is_leader() && cluster.has_quorum()
 }
 
-/// Returns when to do it again.
+/// Copies the stored position to this node, and returns the pause before the next copy.
 async fn copy_position(app: &App, webhook: &Webhook, copy: &PositionCopy) -> Duration {
     match stored_position(&app.store.webhook_records(), &webhook.name).await {
         Ok((Some(position), _)) => {

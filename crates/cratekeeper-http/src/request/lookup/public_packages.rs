@@ -15,9 +15,9 @@ use crate::error::ApiError;
 use crate::request::caller::Caller;
 use crate::request::read_blocking::read_blocking;
 
-/// Returns the mirror and the ID of a public package, as soon as rules can recognize malware, or if it is known here. Returns `None` if the name is ours or invalid, or if
-/// the format has no upstream. If the name is ours only because of packages that the client cannot see, this fails as for a name that the upstream
-/// does not have.
+/// Returns the mirror and the ID of a public package. One that is new here must wait until rules can recognize malware. Returns `None` if the name is
+/// ours or invalid, or if the format has no upstream. If the name is ours only because of packages that the client cannot see, this fails as for a
+/// name that the upstream does not have.
 pub async fn find_public<'a>(
     app: &'a App,
     visibility: &Visibility,
