@@ -132,6 +132,8 @@ async fn first_answers(
     let (installed, mut requests) = recorder.record(&node, builds).await;
     installed?;
     open.public_url = node;
+    // The answer to a login contains the token, which differs between the registries.
+    requests.retain(|request| !request.path.starts_with("/v2/token"));
 
     for prefix in ["/upstream/", "/npm/", "/pypi/", "/maven/", "/go/", "/gems/", "/v2/hub/"] {
         assert!(
