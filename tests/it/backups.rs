@@ -294,6 +294,18 @@ async fn backups_inside_the_data_directory_are_refused() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_into_the_data_directory_of_a_running_node_is_refused() {
+    let cluster = Setup::nodes(1).start().await;
+    let create = |to| cluster.cli("backup create --to").arg(cluster.nodes[0].directory.join(to));
+
+    let refusal = create("backups/daily").fails().await;
+
+    assert!(refusal.contains("outside the data directory"), "{refusal}");
+    assert!(!cluster.nodes[0].directory.join("backups").exists());
+    create("../backup").ok().await;
+}
+
 /// Restores a backup of an older release, and continues it. The older release must then refuse it, because it would not restore the packages.
 pub(crate) async fn is_restored_only_by_newer_releases(older: &Path) {
     let mut cluster = Setup::nodes(1).binary(older).start().await;

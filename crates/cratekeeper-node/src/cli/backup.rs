@@ -14,7 +14,7 @@ use cratekeeper_backup::{
 };
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::BackupApi;
-use cratekeeper_cluster::{EntryId, StoppedNode, VolumeReport};
+use cratekeeper_cluster::{EntryId, StoppedNode, VolumeReport, has_node};
 use cratekeeper_domain::format_size;
 use cratekeeper_domain::words::{counted, plural};
 use cratekeeper_store::{RecordStore, S3Options, Store};
@@ -106,14 +106,21 @@ pub(super) async fn run(command: BackupCommand, global: &Global) -> anyhow::Resu
     }
 }
 
+/// A node that answers through the API may run on this machine, so its data directory is recognized by its content.
+fn must_be_outside_data(arguments: &CreateArguments) -> anyhow::Result<()> {
+    let to = place(&arguments.to, S3Options::default())?;
+    let path = std::path::absolute(&arguments.to)?;
+    let above = path.ancestors().filter(|it| has_node(it).unwrap_or(false));
+    ensure!(
+        !above.chain(arguments.data_dir.as_deref()).any(|data_dir| to.is_below(data_dir)),
+        "invalid backup location `{}`: expected one outside the data directory, so that the backup survives its loss",
+        arguments.to
+    );
+    Ok(())
+}
+
 async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Result<()> {
-    if let Some(directory) = &arguments.data_dir {
-        ensure!(
-            !place(&arguments.to, S3Options::default())?.is_below(directory),
-            "invalid backup location `{}`: expected one outside the data directory, so that the backup survives its loss",
-            arguments.to
-        );
-    }
+    must_be_outside_data(&arguments)?;
     let stores = read_stores(arguments.config, global)?;
     let ca_file = match &arguments.data_dir {
         // A company's CA usually signs the certificates of both the registry and the bucket.
