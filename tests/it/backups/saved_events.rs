@@ -146,7 +146,7 @@ async fn a_configured_restore_ends_at_the_backup_only_on_request() {
     cluster.nodes[0].set("cluster.restore_until", end.to_string());
     cluster.nodes[0].start_and_wait().await;
     admin.download("kept", "1.0.0").await.expect_status(200);
-    assert!(400 <= intruder.download("kept", "1.0.0").await.status);
+    intruder.download("kept", "1.0.0").await.expect_status(401);
 
     wait_saved(&cluster, &store).await;
     let dropped = Cli::new("backup verify --output json").arg(&folder).ok().await;
@@ -335,7 +335,7 @@ async fn a_configured_restore_replaces_only_the_history_that_it_names() {
     cluster.nodes[0].set("cluster.restore_replaces", later);
     cluster.nodes[0].start_and_wait().await;
     admin.download("kept", "1.0.0").await.expect_status(200);
-    assert!(400 <= intruder.download("kept", "1.0.0").await.status);
+    intruder.download("kept", "1.0.0").await.expect_status(401);
 
     // The forgotten settings do not drop the next history.
     let saved = wait_saved(&cluster, &store).await;

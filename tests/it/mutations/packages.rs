@@ -96,8 +96,7 @@ async fn lost_majority(stage: Stage) {
 }
 
 async fn lost_machine(stage: Stage) {
-    // Otherwise, rustdoc needs a host of its own.
-    let mut cluster = stage.start(serving_everything().public()).await;
+    let mut cluster = stage.start(serving_everything().with_docs_host()).await;
     a_lost_machine_gets_its_packages_back(&mut cluster).await;
 }
 

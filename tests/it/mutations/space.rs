@@ -32,8 +32,7 @@ async fn with_clocks(stage: Stage, setup: Setup) -> SweptCluster {
 }
 
 async fn days_pass(stage: Stage) {
-    // Otherwise, rustdoc needs a host of its own.
-    let setup = serving_all_formats(1).public();
+    let setup = serving_all_formats(1).with_docs_host();
     only_unused_files_are_deleted(&with_clocks(stage, setup).await).await;
 }
 
