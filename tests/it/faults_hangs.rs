@@ -41,7 +41,7 @@ tests! {
     long_hangs_of_the_bucket_match_the_table: Bucket;
     long_hangs_of_dns_match_the_table: Dns;
     long_bucket_faults_of_one_node_match_the_table: LeaderBucket, FollowerBucket;
-    long_packet_losses_of_one_node_match_the_table: LeaderPackets, FollowerPackets;
+    long_packet_losses_of_one_node_match_the_table: FollowerPackets, LeaderPackets;
     long_read_errors_of_one_node_match_the_table: LeaderReads, FollowerReads;
 }
 

@@ -2,10 +2,11 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 use cratekeeper_tests::lab::{Cut, StoreFault, failing_reads};
-use cratekeeper_tests::{Cluster, Package, wait_for, wait_until};
+use cratekeeper_tests::{Cluster, Node, Package, wait_for, wait_until};
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::Value;
@@ -38,6 +39,7 @@ impl NodeFault {
             }
             NodeFault::RefusingBucket => fail_bucket(site, place, StoreFault::Forbidden),
             NodeFault::LargePackets => {
+                wait_for_connections(node, &site.nodes_except(&[place])).await;
                 let peers = site.nodes_except(&[place]).into_iter();
                 let cuts: Vec<Cut> =
                     peers.map(|peer| Cut::large_packets(node.network(), peer.network())).collect();
@@ -76,15 +78,32 @@ impl NodeFault {
 
     /// Returns whether another node reports that the node `name` has this fault, gives way, and does not lead.
     fn is_reported(self, status: &Value, name: &str) -> bool {
-        let expected = format!("{name} {}", self.finding());
+        let has_finding = |text| status["findings"].to_string().contains(&format!("{name} {text}"));
         let mut members = status["members"].as_array().into_iter().flatten();
         let member = members.find(|it| it["name"] == name).expect("it remains a member");
 
+        let gives_way = has_finding(self.finding()) && member["gives_way"] == true;
+        // A new leader cannot connect to it, because a TLS handshake needs large packets.
+        let is_unreached = self == NodeFault::LargePackets && has_finding("is not connected");
+
         status["health"] == "degraded"
-            && status["findings"].to_string().contains(&expected)
-            && member["gives_way"] == true
+            && (gives_way || is_unreached)
             && member["this_node"] == false
             && member["leader"] == false
+    }
+}
+
+/// A follower opens its connections for reports and echoes within ten seconds. Without large packets, their TLS handshakes would fail.
+async fn wait_for_connections(node: &Node, peers: &[&Node]) {
+    for peer in peers {
+        wait_until("the node has connected to the others", async || {
+            let listed = Command::new("nsenter")
+                .args(["--net", "--target", &node.process().pid().to_string()])
+                .args(["ss", "-Htn", "state", "established", "dst", &peer.peer.to_string()])
+                .output();
+            String::from_utf8_lossy(&listed.expect("ss starts").stdout).lines().count() >= 2
+        })
+        .await;
     }
 }
 
