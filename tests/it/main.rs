@@ -40,6 +40,7 @@ mod faults_slowness;
 mod faults_store;
 mod faults_tokens;
 mod feeds;
+mod frozen;
 mod fuzzing;
 mod giving_way;
 mod histories;

@@ -3,9 +3,11 @@
 use std::fs;
 use std::path::PathBuf;
 
+use crate::cli::Cli;
 use crate::cluster::Cluster;
 use crate::node::Node;
 use crate::scratch::Scratch;
+use crate::stored_files::path_text;
 
 const LIBRARIES: [&str; 3] = [
     "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1",
@@ -26,20 +28,27 @@ pub(crate) struct FakeClock {
 impl FakeClock {
     /// Gives `node` this clock from its next start on, this many seconds ahead.
     fn of(node: &mut Node, scratch: &Scratch, seconds: i64) -> FakeClock {
+        let clock = FakeClock { file: scratch.path().join(format!("{}.clock", node.name)) };
+        for (name, value) in clock.environment() {
+            node.env(name, value);
+        }
+        clock.jump(seconds);
+        clock
+    }
+
+    fn environment(&self) -> [(&str, &str); 5] {
         let library = LIBRARIES
             .iter()
             .find(|path| fs::exists(path).unwrap_or(false))
             .expect("libfaketime is installed: run scripts/setup");
-        let file = scratch.path().join(format!("{}.clock", node.name));
-        node.env("LD_PRELOAD", library);
-        node.env("FAKETIME_TIMESTAMP_FILE", &file.display().to_string());
-        node.env("FAKETIME_NO_CACHE", "1");
-        node.env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
-        // Threads that wait for a condition use the monotonic clock, so the library must use it too.
-        node.env("FAKETIME_FORCE_MONOTONIC_FIX", "0");
-        let clock = FakeClock { file };
-        clock.jump(seconds);
-        clock
+        [
+            ("LD_PRELOAD", library),
+            ("FAKETIME_TIMESTAMP_FILE", path_text(&self.file)),
+            ("FAKETIME_NO_CACHE", "1"),
+            ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
+            // Threads that wait for a condition use the monotonic clock, so the library must use it too.
+            ("FAKETIME_FORCE_MONOTONIC_FIX", "0"),
+        ]
     }
 
     /// Sets the clock off by this many seconds from now on.
@@ -63,6 +72,12 @@ impl Cluster {
         for clock in self.clocks.values() {
             clock.jump(seconds);
         }
+    }
+
+    /// Gives a command the clock of the first node.
+    pub fn with_clock(&self, cli: Cli) -> Cli {
+        let environment = self.clocks[&0].environment().into_iter();
+        environment.fold(cli, |cli, (name, value)| cli.env(name, value))
     }
 
     /// Like [`Cluster::jump`], for one node.
