@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use cratekeeper_domain::NEWEST_LEVEL;
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Client, Setup, WebhookReceiver, cratekeeper, path_text, wait_for, wait_until,
+    BEFORE_FALLBACK, Client, Setup, WebhookReceiver, path_text, wait_for, wait_until,
 };
 use futures::future::join_all;
 use time::{Duration, OffsetDateTime};
@@ -19,7 +19,7 @@ use crate::storage::calendar::Calendar;
 /// The caller who asks for what a bundle contains.
 const MIRROR_USER: &str = "builder";
 /// From this level on, releases send webhooks.
-pub(super) const WEBHOOK_LEVEL: u32 = 11;
+const WEBHOOK_LEVEL: u32 = 11;
 /// From this level on, a backup contains the packages.
 const BACKED_UP_PACKAGES_LEVEL: u32 = 17;
 
@@ -68,7 +68,7 @@ fn unpack(frozen: &FrozenData, mut setup: Setup) -> Registry {
     let token_file = cluster.scratch.path().join("admin-token");
     fs::write(token_file, &cluster.admin_token).expect("the test's directory is writable");
     let calendar = Calendar { cluster, ahead: Duration::seconds(ahead) };
-    Registry { calendar, description, program: cratekeeper(), failures: Vec::new() }
+    Registry { calendar, description, failures: Vec::new() }
 }
 
 /// Starts the three killed nodes. A fourth one joins, and needs their snapshot.

@@ -18,8 +18,6 @@ use crate::storage::calendar::Calendar;
 pub(super) struct Registry {
     pub(super) calendar: Calendar,
     pub(super) description: Description,
-    /// The program of its release.
-    pub(super) program: PathBuf,
     /// What has gone wrong so far. One run reports all of it.
     pub(super) failures: Vec<String>,
 }
@@ -60,9 +58,9 @@ impl Registry {
         self.cluster().scratch.path().join(name)
     }
 
-    /// A command of the administrator, with the program and the clock of the nodes.
+    /// A command of the administrator, with the clock of the nodes.
     pub(super) fn cli(&self, arguments: &str) -> Cli {
-        self.cluster().with_clock(self.cluster().cli_of(&self.program, arguments))
+        self.cluster().with_clock(self.cluster().cli(arguments))
     }
 
     pub(super) fn pass_minutes(&mut self, minutes: i64) {

@@ -1,7 +1,6 @@
 //! The upstreams of a registry that is frozen, and the changes that they go through.
 
 use std::fs;
-use std::path::Path;
 
 use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::{
@@ -83,48 +82,43 @@ impl Upstreams {
 
     /// Returns the settings of the nodes. The description gets those of the upstreams.
     pub(super) fn settings(&self, registry: &mut Registry) -> toml::Table {
-        let level = registry.description.level;
         let upstreams = [
-            (4, "crates-io", self.crates.settings()),
-            (4, "partner", offline(self.partner.settings())),
-            (17, "npm", self.npm.settings()),
-            (17, "pypi", self.python.settings()),
-            (17, "maven", self.maven.settings()),
-            (17, "go", self.go.settings()),
-            (17, "gems", self.gems.settings()),
-            (17, "hub", self.images.settings()),
-            (21, "debian", self.files.settings(Some("apt"))),
+            ("crates-io", self.crates.settings()),
+            ("partner", offline(self.partner.settings())),
+            ("npm", self.npm.settings()),
+            ("pypi", self.python.settings()),
+            ("maven", self.maven.settings()),
+            ("go", self.go.settings()),
+            ("gems", self.gems.settings()),
+            ("hub", self.images.settings()),
+            ("debian", self.files.settings(Some("apt"))),
         ];
-        for (_, name, settings) in upstreams.into_iter().filter(|it| it.0 <= level) {
+        for (name, settings) in upstreams {
             registry.description.settings.insert(format!("upstream.{name}"), settings.into());
         }
         registry.description.variables.insert("former".to_owned(), self.former.index());
 
+        let source = registry.path(ADVISORIES);
+        let folder = source.join("crates/engine");
+        fs::create_dir_all(&folder).expect("the test's directory is writable");
+        fs::write(folder.join("RUSTSEC-2021-0001.md"), ADVISORY).expect("it is writable");
+
         let mut settings = registry.description.settings.clone();
-        if level >= 4 {
-            let source = registry.path(ADVISORIES);
-            let folder = source.join("crates/engine");
-            fs::create_dir_all(&folder).expect("the test's directory is writable");
-            fs::write(folder.join("RUSTSEC-2021-0001.md"), ADVISORY).expect("it is writable");
-            settings.insert("policy.advisories".to_owned(), path_text(&source).into());
-        }
-        if level >= 17 {
-            settings.insert("policy.osv".to_owned(), self.osv.url().into());
-        }
+        settings.insert("policy.advisories".to_owned(), path_text(&source).into());
+        settings.insert("policy.osv".to_owned(), self.osv.url().into());
         settings
     }
 
     /// Another registry mirrors the partner's crate, and exports it.
-    pub(super) async fn import_bundle(&self, registry: &Registry, binary: Option<&Path>) {
+    pub(super) async fn import_bundle(&self, registry: &Registry) {
         let setup = Setup::nodes(1).set("upstream.partner", self.partner.settings());
-        let setup = setup.with_clocks_ahead(registry.calendar.ahead.whole_seconds());
-        let other = setup.start_with(|cluster| cluster.nodes[0].use_binary(binary)).await;
+        let other = setup.with_clocks_ahead(registry.calendar.ahead.whole_seconds()).start().await;
         let (admin, path) = (other.admin(), "/upstream/partner/crates/gears/1.0.0/download");
         wait_until("the mirror has the crate", async || admin.get(path).await.status == 200).await;
         admin.recorded("version_used", 1).await;
 
         let bundle = registry.path("partner.tar");
-        let export = other.cli_of(&registry.program, "upstream export --to").arg(&bundle);
+        let export = other.cli("upstream export --to").arg(&bundle);
         other.with_clock(export).ok().await;
         registry.cli("upstream import").arg(bundle).ok().await;
     }

@@ -26,7 +26,7 @@ pub(super) async fn sign_in(registry: &Registry, provider: &IdentityProvider) {
     registry.client("admin").delete("/api/v1/accounts/frank/sessions").await.expect_success();
 }
 
-pub(super) async fn publish_as_job(registry: &mut Registry, gitlab: &IdentityProvider) {
+pub(super) async fn publish_as_job(registry: &Registry, gitlab: &IdentityProvider) {
     let admin = registry.client("admin");
     let trust = |project: &str| {
         json!({"login": format!("gitlab.acme.{project}"), "issuer": "gitlab", "crates": [project],
