@@ -29,6 +29,7 @@ macro_rules! frozen_releases {
 
 frozen_releases! {
     the_data_of_0_3_0_opens_whole: "0.3.0",
+    the_data_of_0_4_0_opens_whole: "0.4.0",
     the_data_of_0_5_0_opens_whole: "0.5.0",
     the_data_of_0_6_0_opens_whole: "0.6.0",
     the_data_of_0_7_0_opens_whole: "0.7.0",
