@@ -26,8 +26,7 @@ use self::old::{Catalog, OldRegistry};
 use self::repair::repair;
 use self::report::compare;
 use super::owners::Accounts;
-use super::sources::Access;
-use super::{ImportArguments, access, incomplete, leads_here, must_support, own_config, switched};
+use super::{ImportArguments, access, incomplete, leads_here, must_support, own_config};
 use crate::Global;
 use crate::client::Api;
 use crate::lock_file::{LockedPackage, read_lock_file};
@@ -35,7 +34,6 @@ use crate::print::note;
 
 /// Larger than any registry allows.
 const TARBALL_BYTES_MAX: u64 = 1 << 30;
-const UNREADABLE: &str = "cannot import from the old registry";
 
 /// Packages, each with its lock file.
 type Locked = Vec<(PathBuf, LockedPackage)>;
@@ -46,9 +44,14 @@ pub(super) async fn run(arguments: &ImportArguments, global: &Global) -> anyhow:
         arguments.repositories.is_empty(),
         "an index of crates has only one repository. Remove `--repository`"
     );
-    // Everything that can be wrong should be found before the long part.
-    let (old, config) = open(arguments.source.trim(), &access(arguments, global)?, &api).await?;
+    let context = "cannot import from the old registry";
+    let old = OldRegistry::open(arguments.source.trim(), &access(arguments, global)?, &api)
+        .await
+        .context(context)?;
     let locked = locked_packages(&arguments.lock_files)?;
+    // Everything that can be wrong should be found before the long part.
+    let config = own_config(&api).await?;
+    ensure!(!old.leads_to(&config).await, leads_here(&config));
     let mut accounts = None;
     if !arguments.check {
         must_support(&api, Feature::IMPORTS, "imports").await?;
@@ -58,7 +61,7 @@ pub(super) async fn run(arguments: &ImportArguments, global: &Global) -> anyhow:
     let from_old = locked.iter().filter(|(_, it)| old.index_url == it.source);
     let needed = from_old.map(|(_, it)| it.name.to_lowercase()).collect();
     let found = read_catalog(&old, arguments.names.as_deref(), needed);
-    let CatalogScan { catalog, unread } = found.await.context(UNREADABLE)?;
+    let CatalogScan { catalog, unread } = found.await.context(context)?;
     let names = names_in(&catalog, &locked);
     let mut here = Here::read(&api, &names).await?;
     if arguments.repair {
@@ -92,28 +95,6 @@ pub(super) async fn run(arguments: &ImportArguments, global: &Global) -> anyhow:
     }
     ensure!(report.problems.is_empty(), incomplete(arguments, &report.summary()));
     Ok(())
-}
-
-/// Returns the old registry, and the configuration of this one.
-async fn open(
-    source: &str,
-    access: &Access,
-    api: &Api,
-) -> anyhow::Result<(OldRegistry, IndexConfig)> {
-    let old = OldRegistry::open(source, access).context(UNREADABLE)?;
-    let readable = old.check_index().await.context(UNREADABLE);
-    let config = match own_config(api).await {
-        Ok(config) => config,
-        Err(error) => return readable.and(Err(error)),
-    };
-
-    // This comes before a failure of the old address, because this registry may refuse the old token there.
-    if let Some(index) = old.index_url.as_ref().and_then(|it| it.strip_prefix("sparse+")) {
-        let url = Url::parse(index)?;
-        let is_switched = switched::leads_to(&url, "config.json", &config, &access.ca_certificates);
-        ensure!(!is_switched.await?, leads_here(&config));
-    }
-    readable.map(|()| (old, config))
 }
 
 /// Returns the rules for a dry run. The limits in the configuration of the nodes are not known here.

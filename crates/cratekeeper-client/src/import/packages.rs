@@ -113,8 +113,8 @@ impl Mode {
 async fn open(address: Address, access: &Access, api: &Api) -> anyhow::Result<Source> {
     let source = Source::open(address, access)?;
     let config = own_config(api).await?;
-    let (url, trusted) = (&source.address.url, &access.ca_certificates);
-    let is_switched = super::switched::leads_to(url, "/index/config.json", &config, trusted);
+    let is_switched =
+        super::switched::leads_to(&source.address.url, &config, &access.ca_certificates);
     ensure!(!is_switched.await?, leads_here(&config));
     Ok(source)
 }

@@ -8,11 +8,9 @@ use url::Url;
 
 use crate::client::{http_client_trusting, in_time};
 
-/// `config_path` is where a node would have its `config.json`, relative to `url`. Sends no token. If nothing answers, the list of the old
-/// registry fails with the reason.
+/// Sends no token. If nothing answers, the list of the old registry fails with the reason.
 pub(super) async fn leads_to(
     url: &Url,
-    config_path: &str,
     config: &IndexConfig,
     trusted: &CaCertificates,
 ) -> anyhow::Result<bool> {
@@ -22,7 +20,7 @@ pub(super) async fn leads_to(
         return Ok(false);
     }
     // At an old address, a node may not answer for its own paths. So only one that names another registry is not ours.
-    let Some(answer) = get(&client, url.join(config_path)?).await else {
+    let Some(answer) = get(&client, url.join("/index/config.json")?).await else {
         return Ok(true);
     };
     let header = answer.headers().get(WWW_AUTHENTICATE);

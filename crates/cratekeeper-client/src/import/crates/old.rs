@@ -5,16 +5,19 @@ use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use bytes::{Bytes, BytesMut};
+use cratekeeper_api::IndexConfig;
 use cratekeeper_domain::{
     CRATES_IO, Checksum, Dependency, Format, Listing, UpstreamLine, Version, parse_upstream_file,
 };
-use cratekeeper_upstream::{Fault, Upstream};
+use cratekeeper_upstream::{Fault, IndexAnswer, Upstream};
 use futures::TryStreamExt;
 use url::Url;
 
 use super::TARBALL_BYTES_MAX;
+use crate::client::Api;
 use crate::import::faults::{patient, unreadable};
 use crate::import::sources::Access;
+use crate::import::{leads_here, own_config, switched};
 use crate::text_file::read_text;
 
 pub(super) struct OldRegistry {
@@ -52,16 +55,30 @@ pub(super) struct OldVersion {
 }
 
 impl OldRegistry {
-    pub(super) fn open(source: &str, access: &Access) -> anyhow::Result<OldRegistry> {
+    pub(super) async fn open(
+        source: &str,
+        access: &Access,
+        api: &Api,
+    ) -> anyhow::Result<OldRegistry> {
         let has_token = access.token_file.is_some();
         let connect = |index: &str| access.connect(Format::Crate, index, TARBALL_BYTES_MAX);
-        if source.starts_with("sparse+") {
+        if let Some(url) = source.strip_prefix("sparse+") {
             let upstream = connect(source)?;
             let index_url = upstream.lock_source();
             ensure!(
                 index_url != format!("registry+{CRATES_IO}"),
                 "crates.io is too large to import. `docs/cargo/mirror.md` shows how to mirror it"
             );
+            if let Err(fault) = upstream.check().await {
+                // After the switch, this registry refuses the old token.
+                if let Ok(own) = own_config(api).await
+                    && let Ok(true) =
+                        switched::leads_to(&url.parse()?, &own, &access.ca_certificates).await
+                {
+                    return Err(leads_here(&own));
+                }
+                return Err(unreadable(fault));
+            }
             return Ok(OldRegistry {
                 upstream: Some(upstream),
                 index_url: Some(index_url),
@@ -84,14 +101,6 @@ impl OldRegistry {
             None
         };
         Ok(OldRegistry { upstream, index_url: None, folder: Some(folder), has_token })
-    }
-
-    /// Fails unless a sparse index returns a valid `config.json`.
-    pub(super) async fn check_index(&self) -> anyhow::Result<()> {
-        if let (Some(upstream), None) = (&self.upstream, &self.folder) {
-            upstream.check().await.map_err(unreadable)?;
-        }
-        Ok(())
     }
 
     /// Reads the index file of a crate.
@@ -175,6 +184,19 @@ impl OldRegistry {
             // Next to a Git index, there may be no `config.json`. Then any answer is enough.
             Err(_) => self.folder.is_some(),
         }
+    }
+
+    /// Returns whether the index URL already leads to the registry with this configuration.
+    pub(super) async fn leads_to(&self, config: &IndexConfig) -> bool {
+        let Some(upstream) = self.upstream.as_ref().filter(|_| self.folder.is_none()) else {
+            return false;
+        };
+        let answer = upstream.index("config.json", None).await;
+        let Ok(IndexAnswer::File { bytes, .. }) = answer else {
+            return false;
+        };
+        let found = serde_json::from_slice::<IndexConfig>(&bytes);
+        found.is_ok_and(|found| found.dl == config.dl)
     }
 }
 
