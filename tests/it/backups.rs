@@ -303,6 +303,10 @@ async fn a_backup_into_the_data_directory_of_a_running_node_is_refused() {
 
     assert!(refusal.contains("outside the data directory"), "{refusal}");
     assert!(!cluster.nodes[0].directory.join("backups").exists());
+
+    let link = cluster.scratch.path().join("link");
+    std::os::unix::fs::symlink(cluster.nodes[0].directory.join("state"), link).expect("a link");
+    assert!(create("../link/backup").fails().await.contains("outside the data directory"));
     create("../backup").ok().await;
 }
 

@@ -110,7 +110,8 @@ pub(super) async fn run(command: BackupCommand, global: &Global) -> anyhow::Resu
 fn must_be_outside_data(arguments: &CreateArguments) -> anyhow::Result<()> {
     let to = place(&arguments.to, S3Options::default())?;
     let path = std::path::absolute(&arguments.to)?;
-    let above = path.ancestors().filter(|it| has_node(it).unwrap_or(false));
+    let existing = path.ancestors().find_map(|it| it.canonicalize().ok()).unwrap_or_default();
+    let above = existing.ancestors().filter(|it| has_node(it).unwrap_or(false));
     ensure!(
         !above.chain(arguments.data_dir.as_deref()).any(|data_dir| to.is_below(data_dir)),
         "invalid backup location `{}`: expected one outside the data directory, so that the backup survives its loss",
