@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -426,8 +427,9 @@ fn start(scratch: &Scratch) -> String {
     let programs = scratch.path().join("programs");
     fs::create_dir_all(&programs).expect("the test's directory is writable");
     let script = scratch.path().join("start");
-    fs::copy(directory().join("start"), &script).expect("the script is there");
-    std::os::unix::fs::symlink("/bin/true", programs.join("docker")).ok();
+    // A fresh copy cannot be executed while a child of another test has inherited its open file.
+    symlink(directory().join("start"), &script).ok();
+    symlink("/bin/true", programs.join("docker")).ok();
     let path = std::env::var("PATH").unwrap_or_default();
     let output =
         Command::new(&script).env("PATH", format!("{}:{path}", programs.display())).output();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
@@ -234,9 +234,12 @@ fn fake_install(programs: &Path) {
          exec '{}' \"$verb\" \"$@\"\n",
         helm.display()
     );
-    let file = programs.join("helm");
-    fs::write(&file, script).expect("it is writable");
-    fs::set_permissions(&file, fs::Permissions::from_mode(0o755)).expect("it is ours");
+    let text = programs.join("helm.txt");
+    fs::write(&text, script).expect("it is writable");
+    // A file that this process writes cannot be executed while a child of another test has inherited it.
+    let copied =
+        std::process::Command::new("install").arg(text).arg(programs.join("helm")).status();
+    assert!(copied.expect("install starts").success());
 }
 
 /// Runs a script in `place`, with the folders `home` and `bin` of the scratch directory.
