@@ -66,25 +66,29 @@ impl NodeFault {
         .await;
 
         let client = cluster.admin();
+        // The first node leads when a fault begins.
+        let is_reported = |status| self.is_reported(&status, &node.name, place == 0);
         wait_until("only the others answer, and they name the fault", async || {
             let requests =
                 (0..6).map(|_| client.try_send(Method::GET, "/api/v1/cluster", None, &[]));
-            join_all(requests).await.into_iter().all(|sent| {
-                sent.is_ok_and(|it| it.status == 200 && self.is_reported(&it.json(), &node.name))
-            })
+            join_all(requests)
+                .await
+                .into_iter()
+                .all(|sent| sent.is_ok_and(|it| it.status == 200 && is_reported(it.json())))
         })
         .await;
     }
 
     /// Returns whether another node reports that the node `name` has this fault, gives way, and does not lead.
-    fn is_reported(self, status: &Value, name: &str) -> bool {
+    fn is_reported(self, status: &Value, name: &str, was_leader: bool) -> bool {
         let has_finding = |text| status["findings"].to_string().contains(&format!("{name} {text}"));
         let mut members = status["members"].as_array().into_iter().flatten();
         let member = members.find(|it| it["name"] == name).expect("it remains a member");
 
         let gives_way = has_finding(self.finding()) && member["gives_way"] == true;
-        // A new leader cannot connect to it, because a TLS handshake needs large packets.
-        let is_unreached = self == NodeFault::LargePackets && has_finding("is not connected");
+        // Its successor cannot connect to it, because a TLS handshake needs large packets.
+        let is_unreached =
+            was_leader && self == NodeFault::LargePackets && has_finding("is not connected");
 
         status["health"] == "degraded"
             && (gives_way || is_unreached)
