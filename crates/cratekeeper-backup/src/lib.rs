@@ -30,7 +30,7 @@ pub use copies::{CopyProgress, CopySpace};
 pub use create::{CreateOptions, CreatedBackup, create};
 pub use metadata::{is_metadata_name, list_metadata};
 pub use packages::{RestoredPackages, restore_packages};
-pub use place::{PlaceSettings, place};
+pub use place::{PlaceSettings, place, real_path};
 pub use refill::find_missing_packages;
 pub use restore::{Target, Until, earlier_restore, order, target};
 pub use risk::StorageLayout;

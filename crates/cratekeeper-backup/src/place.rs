@@ -75,7 +75,7 @@ impl PlaceSettings {
 }
 
 /// Like `canonicalize`, for a path whose end may not exist yet.
-fn real_path(path: &Path) -> PathBuf {
+pub fn real_path(path: &Path) -> PathBuf {
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     absolute.components().fold(PathBuf::new(), |mut real, component| {
         match component {

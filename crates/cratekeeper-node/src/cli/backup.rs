@@ -10,7 +10,7 @@ use clap::{Args, Subcommand};
 use cratekeeper_api::{CheckedTarballs, MissingTarball};
 use cratekeeper_backup::{
     Archive, CheckTarballs, CopyProgress, CopySpace, CreateOptions, CreatedBackup, Source,
-    VerifiedBackup, create, place, verify,
+    VerifiedBackup, create, place, real_path, verify,
 };
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::BackupApi;
@@ -109,9 +109,8 @@ pub(super) async fn run(command: BackupCommand, global: &Global) -> anyhow::Resu
 /// A node that answers through the API may run on this machine, so its data directory is recognized by its content.
 fn must_be_outside_data(arguments: &CreateArguments) -> anyhow::Result<()> {
     let to = place(&arguments.to, S3Options::default())?;
-    let path = std::path::absolute(&arguments.to)?;
-    let existing = path.ancestors().find_map(|it| it.canonicalize().ok()).unwrap_or_default();
-    let above = existing.ancestors().filter(|it| has_node(it).unwrap_or(false));
+    let path = real_path(arguments.to.as_ref());
+    let above = path.ancestors().filter(|it| has_node(it).unwrap_or(false));
     ensure!(
         !above.chain(arguments.data_dir.as_deref()).any(|data_dir| to.is_below(data_dir)),
         "invalid backup location `{}`: expected one outside the data directory, so that the backup survives its loss",
