@@ -175,6 +175,14 @@ impl Balancer {
         Some(balancer)
     }
 
+    /// Starts haproxy in front of one node, with a rule such as `http-request deny`.
+    pub async fn with_rule(rule: &str, scratch: &Scratch, node: &Node) -> Option<Balancer> {
+        let config = format!(
+            "{ALWAYS}{FORGIVING}listen registry\n  bind 0.0.0.0:80\n  {rule}\n  server node 10.0.0.1:8080\n"
+        );
+        Balancer::run("haproxy", &config, scratch, std::slice::from_ref(node)).await
+    }
+
     /// Returns the block of the manual whose first line names a file of this program.
     pub fn documented(program: &str) -> String {
         let page = fs::read_to_string(workspace().join("docs/install/load-balancer.md"))

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use cratekeeper_domain::Format;
 use cratekeeper_tests::recorded_registries::{Product, RecordedRegistry, Role};
 use cratekeeper_tests::{
-    Cluster, MavenUpstream, NpmPackage, NpmUpstream, Reply, ScriptedServer, Wheel,
+    Balancer, Cluster, MavenUpstream, NpmPackage, NpmUpstream, Reply, ScriptedServer, Wheel,
     serving_all_formats, zip,
 };
 use reqwest::Method;
@@ -142,6 +142,22 @@ async fn an_import_does_not_compare_this_registry_with_itself() {
     for source in addresses(&cluster) {
         let refused = run(command(&cluster, &[&source, "--check"])).await;
         assert!(!refused.success);
+        refused.says(&["already leads to"]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_recognizes_this_registry_behind_a_proxy_with_its_own_request_ids() {
+    // The index is readable without a token, as with one that this registry accepts.
+    let cluster = serving_all_formats(1).public().start().await;
+    let rule = "http-response set-header x-request-id %[uuid]";
+    let proxy = Balancer::with_rule(rule, &cluster.scratch, &cluster.nodes[0]).await;
+    let Some(proxy) = proxy else { return };
+
+    for source in ["sparse+URL/index/", "npm+URL/npm/"] {
+        let source = source.replace("URL", &proxy.url());
+        let refused = run(command(&cluster, &[&source, "--check"])).await;
+        assert!(!refused.success, "{source}");
         refused.says(&["already leads to"]);
     }
 }

@@ -36,10 +36,10 @@ async fn get(client: &Client, url: Url) -> Option<Response> {
     in_time(client.get(url).send()).await.ok()?.ok()
 }
 
-/// A node sends the ID of each request in two headers. Some stores of files do that, too, but their IDs have another form.
+/// A node sends the ID of each request in two headers, of which a proxy may replace the first. Some stores of files send both, too, but
+/// their IDs have another form.
 fn is_from_a_node(answer: &Response) -> bool {
     let id = |name| answer.headers().get(name);
     let is_ours = |id: &[u8]| id.len() == 32 && id.iter().all(u8::is_ascii_hexdigit);
-    id("x-request-id")
-        .is_some_and(|it| is_ours(it.as_bytes()) && Some(it) == id("x-amz-request-id"))
+    id("x-request-id").is_some() && id("x-amz-request-id").is_some_and(|it| is_ours(it.as_bytes()))
 }
