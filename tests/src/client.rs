@@ -33,6 +33,8 @@ pub struct Client {
     token: String,
     http: reqwest::Client,
     timeout: Duration,
+    /// Makes [`Client::get`] request rustdoc from the host of [`crate::Setup::with_docs_host`].
+    pub(crate) has_docs_host: bool,
 }
 
 /// Finds hosts like the system, except that all names below `example.test` lead to this machine, as in [`crate::Browser`].
@@ -196,7 +198,8 @@ impl Client {
             .tls_info(true)
             .build()
             .expect("a client needs nothing that can be missing");
-        Client { base: base.to_owned(), token: token.to_owned(), http, timeout: TIMEOUT }
+        let (base, token) = (base.to_owned(), token.to_owned());
+        Client { base, token, http, timeout: TIMEOUT, has_docs_host: false }
     }
 
     /// For nodes that may delay a request for longer than by default.
@@ -205,7 +208,8 @@ impl Client {
     }
 
     pub fn without_redirects(&self) -> Client {
-        Client::with_redirects(Policy::none(), &self.base, &self.token, "")
+        let http = Client::with_redirects(Policy::none(), &self.base, &self.token, "").http;
+        Client { http, ..self.clone() }
     }
 
     pub fn with_token(&self, token: &str) -> Client {
@@ -250,12 +254,8 @@ impl Client {
     }
 
     pub async fn get(&self, path: &str) -> Answer {
-        self.send(Method::GET, path, None).await
-    }
-
-    /// Like [`Client::get`], but requests rustdoc from the host of [`crate::Setup::with_docs_host`].
-    pub async fn fetch(&self, path: &str) -> Answer {
-        let host = path.starts_with("/docs/").then_some(("host", DOCS_HOST));
+        let is_docs = self.has_docs_host && path.starts_with("/docs/");
+        let host = is_docs.then_some(("host", DOCS_HOST));
         let sent = self.try_send(Method::GET, path, None, host.as_slice()).await;
         sent.unwrap_or_else(|error| panic!("GET {}{path}: {error:?}", self.base))
     }

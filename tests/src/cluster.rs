@@ -146,7 +146,7 @@ impl Setup {
         self.set("registry.read_access", "public")
     }
 
-    /// Gives rustdoc the host that it needs if reads require a token. [`Client::fetch`] reads there.
+    /// Gives rustdoc the host that it needs if reads require a token. A node's [`Client::get`] reads there.
     ///
     /// The nodes get the public URL [`NAMED_URL`], as behind a load balancer that ends TLS. Tests still call them directly.
     pub fn with_docs_host(mut self) -> Setup {

@@ -14,7 +14,7 @@ use crate::binary::{cratekeeper, tools};
 use crate::bridge::Namespace;
 use crate::certificates::{Authority, CertificateFiles, Leaf};
 use crate::cli::Cli;
-use crate::client::{Client, NO_TOKEN};
+use crate::client::{Client, DOCS_HOST, NO_TOKEN};
 use crate::faults::Faults;
 use crate::mirrors::{local_advisories, unnamed_advisories};
 use crate::ports::free_port;
@@ -295,10 +295,11 @@ impl Node {
     }
 
     pub fn client(&self, token: &str) -> Client {
-        match &self.authorities {
-            Some(authorities) => Client::trusting(&self.url(), token, authorities),
-            None => Client::new(&self.url(), token),
-        }
+        let authorities = self.authorities.as_deref().unwrap_or_default();
+        let mut client = Client::trusting(&self.url(), token, authorities);
+        let docs_url = self.settings.get("docs").and_then(|it| it.get("url")?.as_str());
+        client.has_docs_host = docs_url.is_some_and(|it| it.ends_with(DOCS_HOST));
+        client
     }
 
     pub fn url(&self) -> String {

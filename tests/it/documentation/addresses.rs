@@ -14,7 +14,7 @@ async fn bookmarks_keep_latest_and_their_query() {
             .file("kit/index.html", version.as_bytes())
             .file("dependencies.json", libraries.to_string().as_bytes());
         admin.store_docs(&format!("kit/{version}"), docs.tarball()).await.expect_ok(version);
-        assert_eq!(admin.fetch("/docs/kit/latest/kit/index.html").await.text(), version);
+        assert_eq!(admin.get("/docs/kit/latest/kit/index.html").await.text(), version);
     }
 
     for (address, target) in [
@@ -26,7 +26,7 @@ async fn bookmarks_keep_latest_and_their_query() {
         ("/1?search=x", "1.1.0/kit/?search=x"),
         ("/~1.0/kit/index.html?search=x", "1.0.0/kit/index.html?search=x"),
     ] {
-        let answer = admin.fetch(&format!("/docs/kit{address}")).await;
+        let answer = admin.get(&format!("/docs/kit{address}")).await;
         assert_eq!(answer.header("location"), Some(&*format!("/docs/kit/{target}")), "{address}");
     }
 }

@@ -19,7 +19,7 @@ async fn a_release_job_wins_against_a_concurrent_worker() {
         );
         of_job.expect_status(200);
         assert!([200, 409].contains(&of_worker.status), "{}", of_worker.text());
-        assert_eq!(job.fetch(&format!("/docs/kit/{version}/kit/index.html")).await.text(), "job");
+        assert_eq!(job.get(&format!("/docs/kit/{version}/kit/index.html")).await.text(), "job");
     }
 }
 

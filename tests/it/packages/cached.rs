@@ -112,7 +112,7 @@ async fn publish_own_packages(admin: &Client) -> Vec<String> {
 async fn download(client: &Client, paths: &[String]) -> Vec<Bytes> {
     let mut bodies = Vec::new();
     for path in paths {
-        bodies.push(client.fetch(path).await.expect_ok(path).body);
+        bodies.push(client.get(path).await.expect_ok(path).body);
     }
     bodies
 }

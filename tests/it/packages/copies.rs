@@ -88,7 +88,7 @@ async fn publish_a_secret(admin: &Client) -> String {
 async fn the_rest(admin: &Client, image: &ImageContent) -> Vec<Bytes> {
     let mut contents = Vec::new();
     for path in ["/api/v1/crates/anvils/1.0.0/download", DOCS] {
-        contents.push(admin.fetch(path).await.expect_ok(path).body);
+        contents.push(admin.get(path).await.expect_ok(path).body);
     }
     let pulled = admin.image("acme/api");
     for blob in &image.blobs {

@@ -41,7 +41,7 @@ async fn downloads(admin: &Client, formats: &[&str], more: &[String]) -> Vec<Byt
     let of_kit = Vec::from_iter(formats.iter().flat_map(|format| sample_paths(format, "kit")));
     let mut bodies = Vec::new();
     for path in of_kit.iter().chain(more).map(|it| &**it).chain([DOCS]) {
-        bodies.push(admin.fetch(path).await.expect_ok(path).body);
+        bodies.push(admin.get(path).await.expect_ok(path).body);
     }
     bodies
 }

@@ -48,7 +48,7 @@ async fn document(admin: &Client, news: &str) {
 async fn download(client: &Client, paths: &[String]) -> Vec<Bytes> {
     let mut contents = Vec::new();
     for path in paths {
-        contents.push(client.fetch(path).await.expect_ok(path).body);
+        contents.push(client.get(path).await.expect_ok(path).body);
     }
     contents
 }
