@@ -239,7 +239,7 @@ fn haproxy_accepts_the_configuration_that_compose_mounts() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn compose_runs_and_a_stopping_node_fails_no_read() {
-    if !Containers::is_available() {
+    if !Containers::isolate() {
         return;
     }
     let scratch = Scratch::new();
@@ -336,10 +336,11 @@ async fn balance(
     fs::write(&names, line).expect("the test's directory is writable");
     let script = "mount --bind \"$1\" /etc/resolv.conf && exec \"$2\" -db -f \"$3\"";
     let config = directory().join("haproxy.cfg");
+    let [enter, net] = namespace.enter();
     let arguments: [&std::ffi::OsStr; 9] = [
-        "netns".as_ref(),
-        "exec".as_ref(),
-        namespace.name().as_ref(),
+        net.as_ref(),
+        "unshare".as_ref(),
+        "--mount".as_ref(),
         "sh".as_ref(),
         "-ec".as_ref(),
         script.as_ref(),
@@ -349,14 +350,14 @@ async fn balance(
     ];
     let arguments = arguments.into_iter().chain([config.as_os_str()]);
     let log = scratch.log("balancer");
-    let process = Process::start("balancer", Path::new("ip"), arguments, &log);
+    let process = Process::start("balancer", Path::new(&enter), arguments, &log);
     let health = compose.services["balancer"].health_command();
     let health = health.expect("the balancer has a health check");
     let url = health.last().expect("it asks a URL");
     wait_until("the balancer is healthy", async || {
-        let ask = ["netns", "exec", namespace.name(), "curl", "--fail", "--silent", url];
-        let asked = tokio::process::Command::new("ip").args(ask).output().await;
-        asked.expect("ip starts").status.success()
+        let ask = [net.as_str(), "curl", "--fail", "--silent", url];
+        let asked = tokio::process::Command::new(&enter).args(ask).output().await;
+        asked.expect("nsenter starts").status.success()
     })
     .await;
     let client = Client::new(&format!("http://{}:8080", namespace.address), "");

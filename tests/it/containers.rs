@@ -22,7 +22,7 @@ const USER: &str = "65532";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_chart_scales_up_and_down_without_losing_data() {
-    if !Containers::is_available() || Helm::installed().is_empty() {
+    if !Containers::isolate() || Helm::installed().is_empty() {
         return;
     }
     let scratch = Scratch::new();

@@ -4,10 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use cratekeeper_tests::lab::bridge;
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Cluster, FORMATS, FileServer, GemUpstream, GoUpstream, ImageUpstream,
-    MavenUpstream, NpmPackage, NpmUpstream, Package, PypiUpstream, Setup, Upstream,
+    BEFORE_FALLBACK, Bridge, Cluster, FORMATS, FileServer, GemUpstream, GoUpstream, ImageUpstream,
+    MavenUpstream, NpmPackage, NpmUpstream, Package, PypiUpstream, Setup, Upstream, lab,
     mirrored_crate_path, mirrored_index_path, mirroring_npm, small_image, wait_until,
     wait_until_within,
 };
@@ -21,20 +20,17 @@ const NODES: usize = 3;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_of_nodes_and_store_never_lose_a_publish() {
+    let Some(bridge) = lab::bridge() else { return };
     let mut cluster = Setup::nodes(NODES).quick_elections().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
-    copies_in_a_test_network_stop(&mut cluster).await;
+    copies_in_a_test_network_stop(&mut cluster, &bridge).await;
     a_node_with_a_copy_of_the_store_waits(&mut cluster).await;
     an_outdated_copy_of_the_store_is_reported(&mut cluster).await;
 }
 
 /// Snapshots of all machines are started in a network of their own, where they reach the same tarball store.
-async fn copies_in_a_test_network_stop(cluster: &mut Cluster) {
-    let Some(bridge) = bridge() else {
-        return;
-    };
+async fn copies_in_a_test_network_stop(cluster: &mut Cluster, bridge: &Bridge) {
     let network = bridge.attach();
-    let enter = format!("--net=/run/netns/{}", network.name());
     for place in 0..NODES {
         let original = &cluster.nodes[place];
         let (directory, peer) = (original.directory.clone(), original.peer);
@@ -44,7 +40,7 @@ async fn copies_in_a_test_network_stop(cluster: &mut Cluster) {
         twin.live_in(&copied);
         twin.set("peer.listen", peer.to_string());
         twin.set("peer.advertise", peer.to_string());
-        twin.start_through(&["nsenter".to_owned(), enter.clone()]);
+        twin.start_through(&network.enter());
     }
     for twin in &mut cluster.nodes[NODES..] {
         twin.start();

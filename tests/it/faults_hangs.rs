@@ -78,7 +78,7 @@ fn table() -> Vec<Row> {
 }
 
 async fn check(hangs: &[Hang]) {
-    if !lab::is_available() {
+    if !(lab::is_available() && lab::isolate()) {
         return;
     }
     let rows = table();

@@ -91,7 +91,7 @@ async fn a_starting_node_that_cannot_write_waits_unless_idle_nodes_cannot_either
 
 #[tokio::test(flavor = "multi_thread")]
 async fn long_loss_of_large_packets_ends_a_leadership() {
-    if lab::is_available() {
+    if lab::is_available() && lab::isolate() {
         lose_large_packets(start_in_networks(Scratch::new(), Setup::nodes(3)).await).await;
     }
 }

@@ -1,12 +1,16 @@
 //! The disks and networks that the fault tests rely on.
 
 use std::fs::{self, File};
-use std::net::Ipv4Addr;
 use std::process::Command;
-use std::thread;
 
 use cratekeeper_tests::lab::{self, SmallDisk};
 use cratekeeper_tests::{Scratch, wait_until};
+use serde_json::Value;
+
+/// Lists the routes of all tables, for IPv4 and IPv6.
+const ROUTES: [&str; 6] = ["ip", "-json", "route", "show", "table", "all"];
+/// The addresses of the loopback interface and the bridge, and IPv6's link-local and multicast ones.
+const OWN_PREFIXES: [&str; 5] = ["127.", "198.18.0.", "::1", "fe80::", "ff00::"];
 
 #[tokio::test]
 async fn a_disk_stays_full_until_the_test_frees_it() {
@@ -36,30 +40,21 @@ async fn a_disk_stays_full_until_the_test_frees_it() {
     }
 }
 
+/// Reads the routing tables, and sends nothing.
 #[test]
-fn a_bridge_exists_until_its_thread_ends() {
-    if !lab::is_available() {
-        return;
+fn a_test_with_a_bridge_has_no_route_to_the_outside() {
+    let Some(bridge) = lab::bridge() else { return };
+    let node = bridge.attach();
+
+    let of_test = Command::new(ROUTES[0]).args(&ROUTES[1..]).output().expect("ip is installed");
+    let tables = [String::from_utf8(of_test.stdout).unwrap(), node.run(&ROUTES).unwrap()];
+
+    for table in tables {
+        let routes: Vec<Value> = serde_json::from_str(&table).unwrap();
+        let targets = Vec::from_iter(routes.iter().map(|route| route["dst"].as_str().unwrap()));
+        assert!(targets.contains(&"198.18.0.0/24"), "{table}");
+        for target in targets {
+            assert!(OWN_PREFIXES.iter().any(|own| target.starts_with(own)), "{table}");
+        }
     }
-    let test = thread::spawn(|| {
-        let bridge = lab::bridge().unwrap();
-        let node = bridge.attach().address;
-        drop(bridge);
-        bridge_to(node).expect("requests would leave this machine")
-    });
-
-    let bridge = test.join().unwrap();
-    assert!(!ip(&["link"]).contains(&format!(" {bridge}:")), "{bridge} is left");
-}
-
-/// Looks up the route, and sends nothing.
-fn bridge_to(address: Ipv4Addr) -> Option<String> {
-    let route = ip(&["route", "get", &address.to_string()]);
-    route.split(' ').find(|word| word.starts_with("ck")).map(str::to_owned)
-}
-
-fn ip(arguments: &[&str]) -> String {
-    let output = Command::new("ip").args(arguments).output().expect("ip is installed");
-    assert!(output.status.success(), "ip {arguments:?}: {output:?}");
-    String::from_utf8_lossy(&output.stdout).into_owned()
 }

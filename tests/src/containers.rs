@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use crate::binary::{cratekeeper, tools, work_dir, workspace};
-use crate::bridge::{self, Bridge};
+use crate::binary::{build_command, cratekeeper, tools, work_dir, workspace};
+use crate::bridge::Bridge;
+use crate::lab;
 use crate::name_server::NameServer;
 use crate::skip::{require, require_root, require_tools};
 
@@ -27,12 +28,18 @@ pub struct Containers {
 }
 
 impl Containers {
-    /// Returns whether containers can run here. Otherwise, skips the test.
-    pub fn is_available() -> bool {
-        require_containers(&PROGRAMS)
+    /// Like [`lab::isolate`], but skips the test if containers cannot run here.
+    pub fn isolate() -> bool {
+        if !require_containers(&PROGRAMS) {
+            return false;
+        }
+        // The notices in the image need the sources of all crates, which the isolated test cannot download.
+        let fetched = build_command("cargo").args(["fetch", "--locked", "--quiet"]).status();
+        assert!(fetched.is_ok_and(|status| status.success()), "cannot fetch the crates");
+        lab::isolate()
     }
 
-    /// Creates a network, a name server and the image of Cratekeeper. Call it on the thread of the test, whose end removes the network.
+    /// Creates a network, a name server and the image of Cratekeeper. The test must begin with [`Containers::isolate`].
     pub async fn start() -> Containers {
         static NUMBER: AtomicU32 = AtomicU32::new(0);
         let all = work_dir().join("containers");
@@ -199,7 +206,6 @@ fn remove_cgroup(group: &Path) {
 }
 
 fn remove_stale(all: &Path) {
-    bridge::remove_stale();
     for entry in fs::read_dir(all).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let process = name.split('-').next().unwrap_or_default();

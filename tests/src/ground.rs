@@ -32,7 +32,7 @@ pub struct Ground {
 }
 
 impl Ground {
-    /// Returns `None`, and skips the test, on a machine that cannot inject faults.
+    /// Returns `None` if the test must return; see [`lab::bridge`].
     pub async fn prepare(test: &'static str, setup: Setup) -> Option<Ground> {
         let bridge = lab::bridge()?;
         let setup = setup.quick_elections().balanced().in_networks(bridge);

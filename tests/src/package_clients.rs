@@ -103,11 +103,7 @@ impl ClientNetwork {
     /// Lets the clients reach a server of this machine, at the same address: `http://127.0.0.1:PORT`.
     #[must_use]
     pub fn with(mut self, url: &str) -> ClientNetwork {
-        let (_, address) = url.split_once("://").expect("a URL has a scheme");
-        let address = address.split('/').next().unwrap_or_default();
-        let address: SocketAddr = address.parse().expect("the server has an address");
-        let listener = self.listen_inside(address);
-        self.relays.spawn(relay(listener, move || address));
+        forward_from(&self.path(), url, &mut self.relays);
         self
     }
 
@@ -127,20 +123,6 @@ impl ClientNetwork {
         network
     }
 
-    fn listen_inside(&self, address: SocketAddr) -> TcpListener {
-        let namespace = File::open(self.path()).expect("the network exists");
-        // Only this thread enters the network, and then ends. The socket stays there.
-        let entering = std::thread::spawn(move || {
-            let network = Some(LinkNameSpaceType::Network);
-            move_into_link_name_space(namespace.as_fd(), network).expect("root may enter");
-            let listener = StdTcpListener::bind(address).expect("a new network has free ports");
-            listener.set_nonblocking(true).expect("sockets allow this");
-            listener
-        });
-        let listener = entering.join().expect("the thread has ended");
-        TcpListener::from_std(listener).expect("the listener does not block")
-    }
-
     /// Adds a user. The home directory is empty, except for the files of [`ClientNetwork::with_login`].
     pub fn user(&self, name: &str) -> PackageUser {
         let home = self.root.join(name);
@@ -156,6 +138,25 @@ impl ClientNetwork {
             None => user,
         }
     }
+}
+
+/// Lets the processes in the namespace `network` reach the server of `url`, at the same address.
+pub(crate) fn forward_from(network: &Path, url: &str, relays: &mut JoinSet<()>) {
+    let (_, rest) = url.split_once("://").expect("a URL has a scheme");
+    let authority = rest.split('/').next().unwrap_or_default();
+    let address: SocketAddr = authority.parse().expect("the server has an address");
+
+    let namespace = File::open(network).expect("the network exists");
+    // Only this thread enters the network, and then ends. The socket stays there.
+    let entering = std::thread::spawn(move || {
+        let kind = Some(LinkNameSpaceType::Network);
+        move_into_link_name_space(namespace.as_fd(), kind).expect("root may enter");
+        let listener = StdTcpListener::bind(address).expect("a new network has free ports");
+        listener.set_nonblocking(true).expect("sockets allow this");
+        listener
+    });
+    let listener = TcpListener::from_std(entering.join().expect("the thread has ended"));
+    relays.spawn(relay(listener.expect("the listener does not block"), move || address));
 }
 
 /// Forwards each connection to the address that `target` returns at that time.

@@ -53,6 +53,9 @@ pub fn require_tools(names: &[&str]) -> bool {
 
 /// Returns whether the test runs as root. Otherwise, skips the test.
 pub fn require_root() -> bool {
-    let process = std::fs::metadata("/proc/self").ok();
-    require("root", process.filter(|own| own.uid() == 0)).is_some()
+    require("root", is_root().then_some(())).is_some()
+}
+
+pub fn is_root() -> bool {
+    std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0)
 }

@@ -11,6 +11,7 @@ use cratekeeper_tests::{
     signing_in,
 };
 use serde_json::json;
+use tokio::task::JoinSet;
 
 use super::dns::NamedBucket;
 use super::hang::Hang;
@@ -32,7 +33,7 @@ pub(super) struct Site {
     pub(super) webhook: WebhookReceiver,
     pub(super) collector: WebhookReceiver,
     pub(super) log_readers: Vec<Process>,
-    _forwarder: Option<Process>,
+    _forwarder: Option<JoinSet<()>>,
 }
 
 impl Site {
