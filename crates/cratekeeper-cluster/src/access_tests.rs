@@ -162,21 +162,3 @@ async fn hidden_crates_look_like_missing_ones() {
     let accepted = publish(&node, &alice, "hammer", &["anvil-x"]).await;
     accepted.expect("alice can see it");
 }
-
-#[tokio::test(flavor = "multi_thread")]
-async fn older_nodes_never_read_the_name_of_the_stream_access() {
-    for (level, expected) in [(3, false), (4, true)] {
-        let place = Place::for_nodes(1);
-        let options = NodeOptions { feature_level_max: Some(level), ..place.options(0) };
-        let node = Cluster::start(options).await.expect("starts");
-        until(|| node.readiness().ready).await;
-        let yank = CrateCommand::Yank {
-            krate: CrateName::parse("anvil").expect("a name"),
-            version: Version::parse("1.0.0").expect("a version"),
-        };
-        let seen = node.node.load_input(&Request::new(administrator(), yank));
-        let reads = seen.expect("reads").reads;
-        let is_read = reads.iter().any(|(stream, _)| *stream == StreamId::Access);
-        assert_eq!(is_read, expected, "at level {level}");
-    }
-}

@@ -85,13 +85,9 @@ pub type DownloadersReader = Arc<dyn Fn() -> BoxFuture<'static, Option<Vec<Bytes
 /// By node ID.
 pub type DownloadersOfNodes = BTreeMap<u64, Result<Vec<Bytes>, QuestionError>>;
 
-/// Why a node has not answered a question.
+/// A node has not answered a question.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum QuestionError {
-    /// Its release does not know the question.
-    OlderRelease,
-    Failed,
-}
+pub struct QuestionError;
 
 /// The owner of a tarball store.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -584,7 +580,7 @@ pub struct MemberStatus {
     /// Release that the node runs. This and the highest feature level it supports are `None` if the node is not connected to the leader.
     pub release: Option<String>,
     pub feature_level_max: Option<u32>,
-    /// Free space on the disk of the data directory. `None` if unknown, for example because the node runs an older release.
+    /// Free space on the disk of the data directory. `None` if unknown.
     pub free_disk_bytes: Option<u64>,
     /// Crate versions that the node has prefetched, and those that it lacks. `None` if it does not prefetch.
     pub cached_crates: Option<u64>,

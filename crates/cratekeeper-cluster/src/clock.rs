@@ -78,13 +78,12 @@ pub(crate) struct Clocks(Mutex<BTreeMap<u64, Report>>);
 
 #[derive(Debug, Clone, Copy)]
 struct Report {
-    /// `None` if the node runs an older release.
-    time_ms: Option<u64>,
+    time_ms: u64,
     at: Instant,
 }
 
 impl Clocks {
-    pub(crate) fn hear(&self, node: u64, time_ms: Option<u64>) {
+    pub(crate) fn hear(&self, node: u64, time_ms: u64) {
         let at = Instant::now();
         self.0.lock().insert(node, Report { time_ms, at });
     }
@@ -92,21 +91,21 @@ impl Clocks {
     /// Lets the time of a quorum stand for each voter until it reports. Otherwise, a new leader with a slow clock would revive expired tokens.
     pub(crate) fn hear_quorum(&self, voters: &BTreeSet<u64>, time_ms: u64) {
         for voter in voters {
-            self.hear(*voter, Some(time_ms));
+            self.hear(*voter, time_ms);
         }
     }
 
-    /// Returns what the clock of `node` shows now. `own_ms` stands for the clocks of older releases, which do not report them.
-    pub(crate) fn read(&self, node: u64, own_ms: u64) -> Option<u64> {
+    /// Returns what the clock of `node` shows now.
+    pub(crate) fn read(&self, node: u64) -> Option<u64> {
         let Report { time_ms, at } = *self.0.lock().get(&node)?;
-        Some(time_ms.map_or(own_ms, |time_ms| time_ms.saturating_add(millis(at.elapsed()))))
+        Some(time_ms.saturating_add(millis(at.elapsed())))
     }
 
     /// Returns the latest time that a quorum of the voters has reached. A clock that is wrong cannot change it. `None` until a quorum
     /// has reported. `own_ms` is the clock of this node, `me`.
     pub(crate) fn agreed(&self, me: u64, own_ms: u64, voters: &BTreeSet<u64>) -> Option<u64> {
         let clock = |voter: &u64| {
-            if *voter == me { Some(own_ms) } else { self.read(*voter, own_ms) }
+            if *voter == me { Some(own_ms) } else { self.read(*voter) }
         };
         let mut times: Vec<u64> = voters.iter().filter_map(clock).collect();
         times.sort_unstable_by(|one, other| other.cmp(one));
@@ -126,7 +125,7 @@ mod tests {
 
     const NOW: u64 = 1_000_000;
 
-    fn agreed(own_ms: u64, others: &[Option<u64>], voters: u64) -> Option<u64> {
+    fn agreed(own_ms: u64, others: &[u64], voters: u64) -> Option<u64> {
         let clocks = Clocks::default();
         for (node, time_ms) in (2..).zip(others) {
             clocks.hear(node, *time_ms);
@@ -137,26 +136,25 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn one_wrong_clock_never_changes_the_time_of_a_quorum() {
         for wrong in [0, NOW - 60_000, NOW + 60_000, u64::MAX] {
-            assert_eq!(agreed(wrong, &[Some(NOW), Some(NOW)], 3), Some(NOW));
-            assert_eq!(agreed(NOW, &[Some(wrong), Some(NOW)], 3), Some(NOW));
+            assert_eq!(agreed(wrong, &[NOW, NOW], 3), Some(NOW));
+            assert_eq!(agreed(NOW, &[wrong, NOW], 3), Some(NOW));
         }
         assert_eq!(agreed(NOW, &[], 1), Some(NOW), "a single node is right");
         // Without a quorum that agrees, no event is dated in the future.
-        assert_eq!(agreed(NOW + 60_000, &[Some(NOW)], 3), Some(NOW));
-        assert_eq!(agreed(NOW, &[Some(NOW + 60_000)], 2), Some(NOW));
+        assert_eq!(agreed(NOW + 60_000, &[NOW], 3), Some(NOW));
+        assert_eq!(agreed(NOW, &[NOW + 60_000], 2), Some(NOW));
         assert_eq!(agreed(NOW, &[], 3), None, "no quorum has reported yet");
-        assert_eq!(agreed(NOW, &[None], 3), Some(NOW), "an older release");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_new_leader_continues_the_time_of_the_quorum() {
         let (clocks, voters) = (Clocks::default(), BTreeSet::from([1, 2, 3]));
         // This report is from an earlier term.
-        clocks.hear(3, Some(0));
+        clocks.hear(3, 0);
         clocks.hear_quorum(&voters, NOW);
         assert_eq!(clocks.agreed(1, 0, &voters), Some(NOW));
 
-        clocks.hear(3, Some(0));
+        clocks.hear(3, 0);
         assert_eq!(clocks.agreed(1, 0, &voters), Some(0), "two clocks are a quorum");
     }
 
@@ -175,9 +173,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn reported_clocks_advance() {
         let clocks = Clocks::default();
-        clocks.hear(2, Some(NOW));
+        clocks.hear(2, NOW);
         advance(Duration::from_secs(30)).await;
-        assert_eq!(clocks.read(2, 0), Some(NOW + 30_000));
+        assert_eq!(clocks.read(2), Some(NOW + 30_000));
         assert!(differ(NOW, NOW + 30_000) && !differ(NOW, NOW + 10_000));
     }
 }

@@ -183,6 +183,11 @@ impl Cluster {
         Ok(self.node.feature_level()?)
     }
 
+    /// False until this node has a history at `OLDEST_LEVEL` or higher. Before that, older releases may still use the blob storage.
+    pub fn has_supported_level(&self) -> bool {
+        self.node.has_supported_level()
+    }
+
     /// Builds a snapshot now, and returns the last log index in it. The log up to that index is purged as soon as no follower is receiving
     /// it.
     pub fn snapshot(&self) -> BoxFuture<'_, Result<u64, MembershipError>> {

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use cratekeeper_domain::{
-    AccountCommand, Actor, Advisory, AdvisoryKind, Checksum, Command, CrateName, Event, Feature,
+    AccountCommand, Actor, Advisory, AdvisoryKind, Checksum, Command, CrateName, Event,
     InstallationEvent, Login, PackedLines, PolicyCommand, PolicyVerdict, RecordUses, RequestId,
     Requirement, Role, SearchQuery, Settings, TokenHash, TokenId, UpstreamCommand, UpstreamCrateId,
     UsedVersion, Version, Visibility, parse_upstream_file,
@@ -634,11 +634,6 @@ async fn a_license_that_no_rule_needs_keeps_the_file_in_memory() {
 async fn only_parts_of_security_fixes_change_the_files_of_other_crates() {
     let place = Place::for_nodes(1);
     let node = place.start(0).await;
-    until(|| {
-        let level = node.feature_level();
-        level.is_ok_and(|level| level >= Feature::FIX_PARTS.level)
-    })
-    .await;
     let krate = |name: &str| UpstreamCrateId::parse(&format!("crates-io/{name}")).expect("a crate");
     let line = |name: &str, version: &str, time: &str, needs: &str| {
         let checksum = "ab".repeat(32);
@@ -748,15 +743,4 @@ async fn each_mirrored_crate_has_its_own_uses() {
     assert_eq!(node.uses(&mirrored()).expect("reads").len(), 1);
     let crates = node.used_crates().expect("reads");
     assert_eq!(crates, used.map(|used| used.krate));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn nothing_is_mirrored_below_feature_level_3() {
-    let place = Place::for_nodes(1);
-    let options = NodeOptions { feature_level_max: Some(2), ..place.options(0) };
-    let node = Cluster::start(options).await.expect("starts");
-    until(|| node.readiness().ready).await;
-    let file = format!(r#"{{"name":"foo","vers":"1.0.0","cksum":"{}"}}"#, "ab".repeat(32));
-    let refused = record(&node, &file, 1).await.expect_err("too early");
-    assert!(refused.to_string().contains("mirrors need feature level 3"), "{refused}");
 }

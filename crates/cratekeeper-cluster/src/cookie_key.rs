@@ -19,7 +19,7 @@ impl CookieKey {
         Bytes::copy_from_slice(self.0.read().as_slice())
     }
 
-    /// Replaces the key with that of the leader. Older leaders send no bytes.
+    /// Replaces the key with that of the leader.
     pub(crate) fn adopt(&self, bytes: &[u8]) {
         if let Ok(key) = <[u8; blake3::KEY_LEN]>::try_from(bytes) {
             *self.0.write() = key;

@@ -31,6 +31,7 @@ pub(crate) mod missing_rows;
 pub(crate) mod missing_voters;
 pub(crate) mod offline;
 pub(crate) mod older_copies;
+mod older_releases;
 pub(crate) mod peer_requests;
 pub(crate) mod progress;
 pub(crate) mod propose;

@@ -53,7 +53,7 @@ pub(crate) struct LeaseTimeouts {
 }
 
 impl LeaseTimeouts {
-    /// Leaves time for late heartbeats. Release 0.6.0 sends them up to a fifth of the interval late.
+    /// Leaves time for late heartbeats.
     pub(crate) fn new(heartbeat: Duration) -> LeaseTimeouts {
         LeaseTimeouts { silence: (heartbeat * 5 / 3).max(Duration::from_millis(250)) }
     }

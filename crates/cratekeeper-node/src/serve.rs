@@ -55,7 +55,7 @@ use self::cache::CacheSpace;
 use self::drain::Drain;
 use self::ops::Ops;
 use self::removal::Removal;
-use self::tasks::{start_background, start_leader_tasks};
+use self::tasks::{after_upgrade, start_background, start_leader_tasks};
 use crate::config::{Settings, StartSettings};
 use crate::observe::LevelSwitch;
 use crate::routes::router;
@@ -167,7 +167,7 @@ impl Node {
         background.push(keep_running("removal", &removal, Removal::watch));
         if let Some(cache) = cache {
             let maintain = move |app| cache.clone().maintain(app);
-            background.push(keep_running("disk_cache", &app, maintain));
+            background.push(after_upgrade("disk_cache", &app, maintain));
         }
         let pages = PageState::new(app.clone(), backup_status.clone());
         let at_start = *cluster.sequence().borrow();
@@ -251,8 +251,12 @@ impl Node {
             }
         };
         self.public.stop(finish).await;
-        Box::pin(record_last_uses(&self.app)).await;
-        Box::pin(save_downloads(&self.app, &self.data_dir)).await;
+        // A node that still waits for an upgrade has served nothing, and older nodes could not read its records.
+        let has_served = self.cluster.has_supported_level();
+        if has_served {
+            Box::pin(record_last_uses(&self.app)).await;
+            Box::pin(save_downloads(&self.app, &self.data_dir)).await;
+        }
         if handover == Handover::Lead {
             let deadline = Instant::now() + SECOND_TRANSFER_TIMEOUT;
             if let Err(error) = self.cluster.step_aside(deadline).await {
@@ -260,10 +264,12 @@ impl Node {
             }
         }
         drop(self.background);
-        if self.saves_events {
+        if has_served && self.saves_events {
             Box::pin(saving_events::save_last_events(self.app.clone())).await;
         }
-        Box::pin(record_stop(&self.app)).await;
+        if has_served {
+            Box::pin(record_stop(&self.app)).await;
+        }
         self.ops.stop(OPS_GRACE).await;
         if let Err(error) = level.expect_raft_to_stop() {
             tracing::warn!(%error, "Raft may log errors while it stops");
@@ -386,7 +392,7 @@ fn ops_settings(settings: &Settings) -> ListenSettings {
     }
 }
 
-/// Deletes the full-text index of releases up to 0.2.0. These releases rebuild it if they are started again.
+/// Deletes the full-text index of releases up to 0.2.0.
 async fn remove_search_index(data_dir: &Path) {
     let index = data_dir.join("search");
     if let Err(error) = tokio::fs::remove_dir_all(&index).await

@@ -8,12 +8,11 @@ use prost::Message;
 use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
-/// Key of a `fixed32` field with the highest possible number. Releases that do not know the checksum skip the field.
+/// Key of a `fixed32` field with the highest possible number.
 const KEY: [u8; 5] = [0xFD, 0xFF, 0xFF, 0xFF, 0x0F];
 const TRAILER_BYTES: usize = KEY.len() + 4;
 
-/// Codec for both ends of every call in `proto/cratekeeper/peer`. Returns `DATA_LOSS` for corrupt messages. Accepts messages
-/// without a checksum, because release 0.1.0 sends none.
+/// Codec for both ends of every call in `proto/cratekeeper/peer`. Returns `DATA_LOSS` for corrupt messages.
 #[derive(Debug)]
 pub struct CheckedCodec<T, U>(PhantomData<(T, U)>);
 
@@ -38,7 +37,7 @@ where
     }
 
     fn decoder(&mut self) -> CheckedDecoder<U> {
-        CheckedDecoder { checked: false, message: PhantomData }
+        CheckedDecoder(PhantomData)
     }
 }
 
@@ -64,11 +63,7 @@ impl<T: Message> Encoder for CheckedEncoder<T> {
 
 /// Decoder for one direction of a call.
 #[derive(Debug)]
-pub struct CheckedDecoder<U> {
-    /// The sender has sent a checksum before, so every later message must have one too.
-    checked: bool,
-    message: PhantomData<U>,
-}
+pub struct CheckedDecoder<U>(PhantomData<U>);
 
 impl<U: Message + Default> Decoder for CheckedDecoder<U> {
     type Item = U;
@@ -76,7 +71,7 @@ impl<U: Message + Default> Decoder for CheckedDecoder<U> {
 
     fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<U>, Status> {
         let sealed = buffer.copy_to_bytes(buffer.remaining());
-        open(sealed, &mut self.checked).map(Some)
+        open(sealed).map(Some)
     }
 }
 
@@ -90,29 +85,12 @@ fn seal(message: &impl Message, encoded: &mut Vec<u8>) -> Result<(), Status> {
     Ok(())
 }
 
-fn open<U: Message + Default>(mut sealed: Bytes, checked: &mut bool) -> Result<U, Status> {
-    let damaged = || Status::data_loss("the message was corrupted in transit");
-    let end = sealed.len().saturating_sub(TRAILER_BYTES);
-    let trailer = sealed[end..].split_first_chunk::<{ KEY.len() }>();
-    match trailer {
-        Some((key, checksum)) if *key == KEY => {
-            if checksum != crc32c::crc32c(&sealed[..end]).to_le_bytes() {
-                return Err(damaged());
-            }
-            *checked = true;
-            sealed.truncate(end);
-        }
-        // No valid message ends with a key that differs from `KEY` in a single bit.
-        Some((key, _)) if differing_bits(key) == 1 => return Err(damaged()),
-        Some(_) | None if *checked => return Err(damaged()),
-        Some(_) | None => {}
+fn open<U: Message + Default>(mut sealed: Bytes) -> Result<U, Status> {
+    let message = sealed.split_to(sealed.len().saturating_sub(TRAILER_BYTES));
+    if sealed.strip_prefix(&KEY) != Some(&crc32c::crc32c(&message).to_le_bytes()) {
+        return Err(Status::data_loss("the message was corrupted in transit"));
     }
-    U::decode(sealed).map_err(|error| Status::internal(error.to_string()))
-}
-
-fn differing_bits(key: &[u8; KEY.len()]) -> u32 {
-    let pairs = key.iter().zip(KEY);
-    pairs.map(|(one, other)| (one ^ other).count_ones()).sum()
+    U::decode(message).map_err(|error| Status::internal(error.to_string()))
 }
 
 #[cfg(test)]
@@ -137,7 +115,7 @@ mod tests {
     }
 
     fn opened<U: Message + Default>(bytes: &[u8]) -> Result<U, Status> {
-        open(Bytes::copy_from_slice(bytes), &mut false)
+        open(Bytes::copy_from_slice(bytes))
     }
 
     #[test]
@@ -160,20 +138,8 @@ mod tests {
     }
 
     #[test]
-    fn releases_with_and_without_checksums_understand_each_other() {
-        let old = reply().encode_to_vec();
-        assert_eq!(opened::<pb::VoteReply>(&old).expect("taken"), reply());
-        let new = sealed(&reply());
-        assert_eq!(pb::VoteReply::decode(new.as_slice()).expect("skipped"), reply());
-    }
-
-    #[test]
-    fn after_one_checksum_every_message_needs_one() {
-        let mut checked = false;
-        let whole = Bytes::from(sealed(&reply()));
-        open::<pb::VoteReply>(whole.clone(), &mut checked).expect("whole");
-        // Cut off at the end of a field, which protobuf alone would accept.
-        let cut = whole.slice(..whole.len() - TRAILER_BYTES);
-        assert!(open::<pb::VoteReply>(cut, &mut checked).is_err());
+    fn a_message_without_a_checksum_is_refused() {
+        // It ends with a whole field, so protobuf alone would accept it.
+        assert!(opened::<pb::VoteReply>(&reply().encode_to_vec()).is_err());
     }
 }

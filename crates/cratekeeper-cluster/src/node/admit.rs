@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{AdmittedNode, Feature, InstallationCommand, StreamId, StreamState};
+use cratekeeper_domain::{AdmittedNode, InstallationCommand, StreamId, StreamState};
 use cratekeeper_faults::point;
 use cratekeeper_wire::pb::peer as pb;
 use openraft::errors::{ClientWriteError, RaftError};
@@ -33,12 +33,6 @@ impl Node {
         };
         if let Some(why) = feature_level::refusal(&join, level) {
             return JoinAnswer::Refused(why);
-        }
-        if join.reader && level < Feature::READERS.level {
-            return JoinAnswer::Later(format!(
-                "readers need feature level {}, and the cluster stays at {level} until all its nodes support a higher one",
-                Feature::READERS.level
-            ));
         }
         let role = if join.reader { NodeRole::Reader } else { NodeRole::Voter };
         if join.address.is_empty() || join.incarnation.is_empty() {

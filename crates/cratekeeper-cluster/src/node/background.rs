@@ -87,8 +87,7 @@ pub(crate) async fn catch_up(node: Arc<Node>) {
         if node.lease().wait_read_index(deadline).await
             && node.lease().wait_read_index(deadline).await
             && node.compare_history().await
-            // A founder is a member of its own cluster before the founding is in the history.
-            && node.feature_level().is_ok_and(|level| level > 0)
+            && node.has_supported_level()
             && !node.is_leaving()
         {
             node.health.note_caught_up();

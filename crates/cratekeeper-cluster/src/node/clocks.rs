@@ -96,7 +96,7 @@ impl Node {
     pub(crate) fn clock_offset_seconds(&self, member: &JoinedNode, node: u64) -> i64 {
         let (own_ms, time_ms) = (now_ms(), self.decision_time_ms());
         let is_own = node == member.identity.node;
-        let clock_ms = if is_own { Some(own_ms) } else { member.peers.clocks.read(node, time_ms) };
+        let clock_ms = if is_own { Some(own_ms) } else { member.peers.clocks.read(node) };
         clock_ms.map_or(0, |clock_ms| offset_seconds(clock_ms, time_ms))
     }
 

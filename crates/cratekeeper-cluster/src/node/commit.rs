@@ -1,5 +1,6 @@
 //! What the leader does with a command: it decides, commits the events, and waits until all nodes show them.
 
+use cratekeeper_domain::Command;
 use cratekeeper_faults::point;
 use tokio::time::{Instant, timeout_at};
 
@@ -86,7 +87,7 @@ impl Node {
         Err(ExecuteError::Busy.into())
     }
 
-    /// Checks that this node leads, and that it and a quorum have free space.
+    /// Checks that this node leads at a supported feature level, and that it and a quorum have free space.
     fn check_can_write(
         &self,
         member: &JoinedNode,
@@ -94,6 +95,10 @@ impl Node {
     ) -> Result<(), CallError<ExecuteError>> {
         if !member.raft.is_leader() {
             return Err(CallError::NotLeader(member.leader()));
+        }
+        if !matches!(request.command, Command::Installation(_)) && !self.has_supported_level() {
+            // The level is about to rise, and the caller retries.
+            return Err(CallError::NotLeader(None));
         }
         if self.health.room() >= room_for(&request.command) && !self.is_quorum_full(member) {
             return Ok(());

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    Actor, CanonicalName, Command, CrateName, Credential, Event, Feature, ImageCommand, ImageView,
-    InstallationCommand, NeighborSearch, PackageId, PackagePart, Rejection, ReleaseCommand,
-    SbomCommand, StreamId, View, Visibility, decide,
+    Actor, CanonicalName, Command, CrateName, Credential, Event, ImageCommand, ImageView,
+    NeighborSearch, PackageId, PackagePart, Rejection, ReleaseCommand, SbomCommand, StreamId, View,
+    Visibility, decide,
 };
 
 use crate::api::{ExecuteError, Request};
@@ -58,11 +58,6 @@ impl Node {
             newest_sequence: 0,
             feature_level: self.feature_level()?,
         };
-        input.view.feature_level = match &request.command {
-            // The cluster will have this level.
-            Command::Installation(InstallationCommand::Found(found)) => found.feature_level,
-            _ => input.feature_level,
-        };
 
         // Positions come before rows. If a row changes in between, the position is outdated, and the leader decides again.
         self.add_streams(request, &mut input)?;
@@ -76,16 +71,7 @@ impl Node {
         request: &Request,
         input: &mut DecisionInput,
     ) -> Result<(), StorageError> {
-        let level = input.view.feature_level;
-        let mut reads = request.command.reads(&request.actor);
-        // These streams are empty below their feature levels, and older nodes stop at their names.
-        if level < Feature::ACCESS.level {
-            reads.retain(|stream| *stream != StreamId::Access);
-        }
-        if level < Feature::MIRRORS.level {
-            reads.retain(|stream| *stream != StreamId::Policy);
-        }
-        for stream in reads {
+        for stream in request.command.reads(&request.actor) {
             input.read(self, stream)?;
         }
 

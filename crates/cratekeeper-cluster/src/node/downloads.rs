@@ -34,7 +34,7 @@ impl Node {
         let asked = running.map(|(node, at)| async move {
             let answer = if node == member.identity.node {
                 let own = self.own_last_downloads(package.clone()).await;
-                own.ok_or(QuestionError::Failed)
+                own.ok_or(QuestionError)
             } else {
                 let network = &member.network;
                 network.last_downloads(node, &at, package, deadline).await
@@ -62,7 +62,7 @@ impl Node {
         let member = self.member().ok_or(ReadError::NotReady)?;
         let asked = member.members().into_iter().map(|(node, at)| async move {
             let answer = if node == member.identity.node {
-                self.own_new_downloaders().await.ok_or(QuestionError::Failed)
+                self.own_new_downloaders().await.ok_or(QuestionError)
             } else {
                 member.network.new_downloaders(node, &at, deadline).await
             };

@@ -228,7 +228,7 @@ impl JoinedNode {
                 && let Some(leader) = status.leader.filter(|leader| *leader != me)
                 && let Some(next) = find(leader)
             {
-                self.name_leader(next.clone(), Some(status.term));
+                self.name_leader(next.clone(), status.term);
                 return Some(leader);
             }
         }

@@ -29,6 +29,7 @@ impl Node {
                 Start::Join { cluster, peers } => self.join(peers, cluster.as_deref()).await?,
             },
         };
+        self.wait_for_upgrade(&identity).await?;
         let recorder = self.check_copy(&identity).await?;
         let member = self.start_raft(identity).await.map_err(|error| with_causes(&error))?;
         self.keep_running("record progress", keep_recording(self.clone(), recorder));

@@ -5,7 +5,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::Feature;
 use cratekeeper_faults::point;
 use tokio::time::{Instant, sleep};
 use tracing::Instrument;
@@ -42,8 +41,6 @@ impl Node {
         request: Request,
         deadline: Instant,
     ) -> Result<CommandOutcome, ExecuteError> {
-        request.command.check_level(self.feature_level()?)?;
-
         let since = self.state.newest();
         let mut may_be_written = false;
         loop {
@@ -128,14 +125,7 @@ impl Node {
 
         let span = tracing::info_span!("forward", otel.kind = "client", leader);
         point!("forward-before-call");
-        let level = self.feature_level().unwrap_or_default();
-        let call = async {
-            if level >= Feature::COMMAND_STREAMS.level {
-                member.network.execute(leader, &peer, request, since, deadline).await
-            } else {
-                member.network.execute_alone(leader, &peer, request, since, deadline).await
-            }
-        };
+        let call = member.network.execute(leader, &peer, request, since, deadline);
         let attempt = tokio::select! {
             answer = call.instrument(span) => Attempt::from(answer),
             // A leader that was replaced may never answer.

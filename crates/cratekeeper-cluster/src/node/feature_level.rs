@@ -1,14 +1,15 @@
 //! Feature levels of the cluster. The leader raises the level once every member supports a higher one. Older releases are then refused.
+//! Below `OLDEST_LEVEL`, the cluster only raises its level; see `older_releases.rs`.
 
 use std::sync::Arc;
 
-use cratekeeper_domain::{FIRST_LEVEL, InstallationCommand, NEWEST_LEVEL};
+use cratekeeper_domain::{InstallationCommand, NEWEST_LEVEL, OLDEST_LEVEL};
 use cratekeeper_wire::pb::peer as pb;
 
 use crate::RELEASE;
 use crate::api::{NodeOptions, StartError};
-use crate::node::Node;
 use crate::node::corruption::while_starting;
+use crate::node::{JoinedNode, Node};
 use crate::peer::About;
 use crate::store::{State, StorageError, too_new};
 
@@ -36,7 +37,7 @@ pub(crate) fn check(state: &State, options: &NodeOptions) -> Result<(), StartErr
 
 /// Why a node that asks to join cannot be a member of a cluster at `level`.
 pub(crate) fn refusal(join: &pb::JoinRequest, level: u32) -> Option<String> {
-    let known = join.feature_level_max.unwrap_or(FIRST_LEVEL.level);
+    let (known, level) = (join.feature_level_max(), level.max(OLDEST_LEVEL));
     (known < level).then(|| {
         format!(
             "the node {} (release {}) knows feature levels up to {known}, and this cluster is at level {level}, which never goes back: start it with release {RELEASE}",
@@ -51,16 +52,21 @@ impl Node {
         self.state.feature_level()
     }
 
+    /// False before the founding, while old events are replayed, and until an upgrade has raised the level. This node then serves nothing.
+    pub(crate) fn has_supported_level(&self) -> bool {
+        self.feature_level().is_ok_and(|level| OLDEST_LEVEL <= level)
+    }
+
     pub(crate) fn about(&self) -> About {
         About {
             release: RELEASE.to_owned(),
             feature_level_max: highest_supported(&self.options),
-            name: Some(self.options.name.clone()),
+            name: self.options.name.clone(),
             config_hash: Some(self.options.config_hash.clone()),
         }
     }
 
-    /// Called on the leader. Raises the feature level to the highest one that all members support. All of them must be connected.
+    /// Called on the leader. A quorum is enough for `OLDEST_LEVEL`, because below it, no one could remove a member that is gone.
     pub(crate) async fn raise_feature_level(self: &Arc<Node>) {
         let Some(member) = self.member().filter(|member| member.leads()) else {
             return;
@@ -68,30 +74,28 @@ impl Node {
         let Ok(now @ 1..) = self.feature_level() else {
             return;
         };
-        let mut all = highest_supported(&self.options);
-        for (node, _) in member.members() {
-            if node == member.identity.node {
-                continue;
-            }
-            // A node that is not connected may come back with an older release.
-            let Some(about) = member.peers.about(node) else {
-                return;
-            };
-            all = all.min(about.feature_level_max);
-        }
-        if all <= now {
+        let level = self.level_of_all(member).unwrap_or_default().max(OLDEST_LEVEL);
+        if level <= now {
             return;
         }
-        let raise = InstallationCommand::RaiseFeatureLevel { level: all };
+
+        let raise = InstallationCommand::RaiseFeatureLevel { level };
         match self.execute_for_the_cluster(raise).await {
             Ok(()) => tracing::info!(
                 from = now,
-                to = all,
+                to = level,
                 "feature level raised; older releases can no longer start"
             ),
             Err(error) => {
                 tracing::warn!(%error, "cannot raise the feature level; retrying");
             }
         }
+    }
+
+    /// Returns the highest level that all members support. `None` while one is not connected, because it may return with an older release.
+    fn level_of_all(&self, member: &JoinedNode) -> Option<u32> {
+        member.others().into_iter().try_fold(highest_supported(&self.options), |all, (node, _)| {
+            Some(all.min(member.peers.about(node)?.feature_level_max))
+        })
     }
 }

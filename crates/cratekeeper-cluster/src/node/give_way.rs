@@ -127,28 +127,10 @@ impl JoinedNode {
     pub(super) async fn ask_voters(&self, own: Condition) -> Vec<Report> {
         let deadline = Instant::now() + PEER_TIMEOUT;
         let asking = self.other_voters().into_iter().map(|(node, at)| async move {
-            match self.network.report(node, &at, own.fault, deadline).await.ok()? {
-                Some(report) => Some(self.report_of(node, &report)),
-                None => self.ask_older_release(node, &at, own, deadline).await,
-            }
+            let report = self.network.report(node, &at, own.fault, deadline).await.ok()?;
+            Some(self.report_of(node, &report))
         });
         join_all(asking).await.into_iter().flatten().collect()
-    }
-
-    /// Releases before 0.7 report no faults, but they can show that they reach the blob storage.
-    async fn ask_older_release(
-        &self,
-        node: u64,
-        at: &Member,
-        own: Condition,
-        deadline: Instant,
-    ) -> Option<Report> {
-        let status = self.network.status(node, at, deadline).await.ok()?;
-        // A failure does not prove that the fault is shared, so it counts like a missing answer.
-        if own.can_vote() && own.fault.is_some_and(Fault::is_of_blob_storage) {
-            self.network.read_record(node, at, deadline).await.ok()??;
-        }
-        report_in(status.members.iter().find(|it| it.node == node)?)
     }
 
     fn report_of(&self, node: u64, report: &AppliedReport) -> Report {

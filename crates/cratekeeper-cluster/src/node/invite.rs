@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{Actor, Feature, InstallationCommand};
+use cratekeeper_domain::{Actor, InstallationCommand};
 use cratekeeper_wire::pb::peer as pb;
 use tokio::time::{Instant, sleep_until};
 
@@ -66,24 +66,14 @@ impl Node {
         Err(MembershipError::Unfinished)
     }
 
-    /// Lets the leader decide whether the caller may add a node, and records the caller as the author. The node joins only afterwards. At
-    /// lower feature levels, only the node that has received the request checks this.
+    /// Lets the leader decide whether the caller may add a node, and records the caller as the author. The node joins only afterwards.
     async fn admit_invited(
         self: &Arc<Node>,
         by: &Actor,
         address: &str,
         deadline: Instant,
     ) -> Result<(), MembershipError> {
-        let level =
-            self.feature_level().map_err(|error| MembershipError::Refused(error.to_string()))?;
-        if level < Feature::MEMBERS.level {
-            return Ok(());
-        }
-        let hello = pb::HelloRequest {
-            name: self.options.name.clone(),
-            address: self.options.peer_address.clone(),
-        };
-        let answer = self.dialer.hello(address, hello, deadline);
+        let answer = self.dialer.hello(address, self.options.hello(), deadline);
         let there = answer.await.map_err(|why| unreachable(address, &why))?;
         let command = if there.vacant {
             InstallationCommand::AdmitNode { incarnation: there.incarnation }

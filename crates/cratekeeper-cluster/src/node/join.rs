@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_domain::{
-    Actor, FIRST_LEVEL, Feature, InstallationCommand, Login, NEWEST_LEVEL, NewCluster, StreamId,
-    StreamState, TokenHash, TokenId,
+    Actor, InstallationCommand, Login, NEWEST_LEVEL, NewCluster, StreamId, StreamState, TokenHash,
+    TokenId,
 };
 use cratekeeper_faults::point;
 use cratekeeper_wire::pb::peer as pb;
@@ -17,6 +17,7 @@ use crate::api::{ExecuteError, NodeRole, Request, StoreOwner, StoreProblem};
 use crate::identity::Identity;
 use crate::node::feature_level;
 use crate::node::lookup::{HELLO_TIMEOUT, ask_who_is_there};
+use crate::node::older_releases::too_old_to_join;
 use crate::node::restore::take_over;
 use crate::node::volume::Volume;
 use crate::node::{JoinedNode, Node, storage};
@@ -24,8 +25,6 @@ use crate::raft_types;
 use crate::store::FoldedStream;
 use cratekeeper_base::with_causes;
 
-/// Value that every release sends in `JoinRequest.state_format`.
-const JOIN_FORMAT: u32 = 1;
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 const FOUNDING_TIMEOUT: Duration = Duration::from_secs(30);
@@ -128,14 +127,17 @@ impl Node {
         address: &str,
         expected: Option<&str>,
     ) -> Result<Asking, String> {
-        let hello = pb::HelloRequest {
-            name: self.options.name.clone(),
-            address: self.options.peer_address.clone(),
-        };
-        let there = match self.dialer.hello(address, hello, Instant::now() + HELLO_TIMEOUT).await {
+        let there = match self
+            .dialer
+            .hello(address, self.options.hello(), Instant::now() + HELLO_TIMEOUT)
+            .await
+        {
             Ok(there) => there,
             Err(why) => return Ok(Asking::Later(why)),
         };
+        if let Some(why) = too_old_to_join(&there) {
+            return Ok(Asking::Later(why));
+        }
         let Some(cluster) = there.cluster else {
             return Ok(Asking::Later("it is not in a cluster yet".to_owned()));
         };
@@ -147,13 +149,6 @@ impl Node {
         // A member that is still starting knows neither the leader nor the history.
         if there.leader.is_none() {
             return Ok(Asking::Later("it knows no leader yet".to_owned()));
-        }
-        let reader = self.options.role == NodeRole::Reader;
-        if reader && there.feature_level_max.unwrap_or(FIRST_LEVEL.level) < Feature::READERS.level {
-            let release = there.release;
-            return Ok(Asking::Later(format!(
-                "it runs release {release}, which would add a reader as a voter; upgrade it first"
-            )));
         }
         // From now on this node rejects certificates of other clusters, even from the leader of this one.
         self.dialer.belong_to(&cluster)?;
@@ -172,9 +167,8 @@ impl Node {
             incarnation: self.file.lock().incarnation.clone(),
             name: self.options.name.clone(),
             address: self.options.peer_address.clone(),
-            state_format: JOIN_FORMAT,
             release: RELEASE.to_owned(),
-            reader,
+            reader: self.options.role == NodeRole::Reader,
             feature_level_max: Some(NEWEST_LEVEL),
         };
         let reply = match self.dialer.join(address, join, Instant::now() + JOIN_TIMEOUT).await {

@@ -44,7 +44,7 @@ impl Search {
 pub(crate) struct NamedLeader {
     leader: (u64, Member),
     /// Term of the vote that the other node knew.
-    term: Option<u64>,
+    term: u64,
     /// The vote that this node knew at that time. Once Raft has a newer one, it knows better.
     vote: Vote,
     at: Instant,
@@ -88,17 +88,14 @@ impl JoinedNode {
     }
 
     /// Records that another node regards `leader` as the leader, unless this node knows better. `term`: that of the other node's vote.
-    pub(crate) fn name_leader(&self, leader: (u64, Member), term: Option<u64>) {
+    pub(crate) fn name_leader(&self, leader: (u64, Member), term: u64) {
         let (vote, current) = {
             let metrics = self.raft.server_metrics();
             let metrics = metrics.borrow_watched();
             (metrics.vote, metrics.current_leader)
         };
         let own = vote.leader_id.term;
-        let is_newer = match term {
-            Some(term) => own < term || (own == term && current.is_none()),
-            None => !self.raft.is_leader(),
-        };
+        let is_newer = own < term || (own == term && current.is_none());
         let mut named = self.named.lock();
         let known = named.as_ref().filter(|named| named.vote == vote);
         if !is_newer || known.is_some_and(|known| term < known.term) {

@@ -10,11 +10,17 @@ use crate::peer::Dialer;
 
 pub(crate) const HELLO_TIMEOUT: Duration = Duration::from_secs(2);
 
+impl NodeOptions {
+    pub(crate) fn hello(&self) -> pb::HelloRequest {
+        pb::HelloRequest { name: self.name.clone(), address: self.peer_address.clone() }
+    }
+}
+
 /// What the peers reported to a node that is in no cluster.
 pub(crate) struct WhoIsThere {
     /// The first peer that belongs to a cluster: its address, and the id of the cluster.
     pub(crate) cluster: Option<(String, String)>,
-    /// Peers that may belong to a cluster, with the reason: they did not answer, or their answer was unclear.
+    /// Peers that did not answer, with the reason. They may belong to a cluster.
     pub(crate) unclear: Vec<String>,
 }
 
@@ -26,21 +32,12 @@ pub(crate) async fn ask_who_is_there(
 ) -> WhoIsThere {
     let mut there = WhoIsThere { cluster: None, unclear: Vec::new() };
     for address in peers.iter().filter(|address| **address != me.peer_address) {
-        let hello = pb::HelloRequest { name: me.name.clone(), address: me.peer_address.clone() };
-        let answer = dialer.hello(address, hello, Instant::now() + HELLO_TIMEOUT);
-        match answer.await {
-            Ok(pb::HelloReply {
-                cluster: Some(cluster),
-                ..
-            }) => {
+        match dialer.hello(address, me.hello(), Instant::now() + HELLO_TIMEOUT).await {
+            Ok(pb::HelloReply { cluster: Some(cluster), .. }) => {
                 there.cluster = Some((address.clone(), cluster));
                 return there;
             }
-            Ok(pb::HelloReply { vacant: true, .. }) => {}
-            // Such a peer also reports no cluster while it starts as a member.
-            Ok(_) => there.unclear.push(format!(
-                "{address}: its release does not report whether its data directory is empty; upgrade it first"
-            )),
+            Ok(_) => {}
             Err(why) => there.unclear.push(format!("{address}: {why}")),
         }
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{Actor, Feature, InstallationCommand};
+use cratekeeper_domain::{Actor, InstallationCommand};
 use cratekeeper_faults::point;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
@@ -156,9 +156,6 @@ impl Node {
 
     /// The history shows who has left the cluster, and when.
     async fn record_replaced(self: &Arc<Node>, node: u64) {
-        if self.feature_level().is_ok_and(|level| level < Feature::MEMBERS.level) {
-            return;
-        }
         let remove = InstallationCommand::RemoveNode { node };
         if let Err(error) = self.execute_for_the_cluster(remove).await {
             tracing::warn!(node, %error, "cannot record that a node was replaced");
@@ -199,7 +196,7 @@ impl Node {
             let name = if node == member.identity.node {
                 self.options.name.clone()
             } else {
-                member.peers.about(node)?.name?
+                member.peers.about(node)?.name
             };
             (name != known.name).then_some((node, raft_types::Member { name, ..known }))
         })

@@ -5,7 +5,6 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_wire::pb::peer as pb;
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
@@ -85,12 +84,8 @@ impl Node {
             .into_iter()
             .filter(|(node, _)| voters.contains(node) && *node != member.identity.node);
         let asked = others.map(|(_, at)| async {
-            let hello = pb::HelloRequest {
-                name: self.options.name.clone(),
-                address: self.options.peer_address.clone(),
-            };
             let deadline = Instant::now() + HELLO_TIMEOUT;
-            let answer = self.dialer.hello(&at.address, hello, deadline).await;
+            let answer = self.dialer.hello(&at.address, self.options.hello(), deadline).await;
             (at, answer)
         });
         for (at, answer) in join_all(asked).await {

@@ -123,7 +123,7 @@ impl Node {
 
     /// True if this node was restarted after a quorum of the voters had lost its data. It then serves what it has.
     pub(crate) fn is_left_behind(&self) -> bool {
-        !self.health.has_caught_up() && self.is_quorum_lost()
+        !self.health.has_caught_up() && self.is_quorum_lost() && self.has_supported_level()
     }
 
     /// Like `barrier`, but all waiting requests share one read index. Any client can cause these, with an invented ETag or token.

@@ -1,11 +1,11 @@
-//! Removes a member from the cluster. From feature level 5 on, the history records who did it, before the membership changes. If the change
-//! is interrupted, the leader completes it.
+//! Removes a member from the cluster. The history records who did it, before the membership changes. If the change is interrupted,
+//! the leader completes it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{Actor, Feature, InstallationCommand};
+use cratekeeper_domain::{Actor, InstallationCommand};
 use openraft::ChangeMembers;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
@@ -27,29 +27,19 @@ const ANNOUNCEMENT_INTERVAL: Duration = Duration::from_millis(100);
 const CHANGE_RESERVE: Duration = Duration::from_secs(15);
 
 impl Node {
-    /// Called on the leader, for changes that an administrator starts. At lower feature levels, only the node that has received the request
-    /// checks this.
+    /// Called on the leader, for changes that an administrator starts.
     pub(crate) async fn authorize(
         &self,
         member: &JoinedNode,
         by: &Actor,
         deadline: Instant,
     ) -> Result<(), CallError<MembershipError>> {
-        if !self.records_removals()? {
-            return Ok(());
-        }
         // A leader that was replaced may have missed that the token was revoked.
         member.confirm(deadline).await.map_err(for_members)?;
         let request = Request::new(by.clone(), InstallationCommand::Administer);
         let seen = self.load_input(&request).map_err(MembershipError::from)?;
         seen.decide(self, &request).map_err(MembershipError::Rejected)?;
         Ok(())
-    }
-
-    fn records_removals(&self) -> Result<bool, MembershipError> {
-        let level =
-            self.feature_level().map_err(|error| MembershipError::Refused(error.to_string()))?;
-        Ok(level >= Feature::MEMBERS.level)
     }
 
     /// Called on the leader. Refuses the removal if the remaining voters could not reach a quorum.
@@ -157,9 +147,6 @@ impl Node {
         by: &Actor,
         deadline: Instant,
     ) -> Result<(), CallError<MembershipError>> {
-        if !self.records_removals()? {
-            return Ok(());
-        }
         let request = Request::new(by.clone(), InstallationCommand::RemoveNode { node });
         let recorded = self.execute_here(&request, self.state.newest(), deadline);
         recorded.await.map(drop).map_err(for_members)

@@ -160,15 +160,13 @@ impl Node {
         }
         let deadline = Instant::now() + ANSWER_TIMEOUT;
         match member.network.read_record(leader, &at, deadline).await {
-            // The leader runs an older release.
-            Ok(None) => Comparison::Same,
-            Ok(Some(theirs)) if theirs.0.as_ref() == Some(&ours.1) => {
+            Ok(theirs) if theirs.as_ref() == Some(&ours.1) => {
                 *agreed = Some(ours);
                 Comparison::Same
             }
             // This node may have replaced its record in the meantime. After a pause, both are due at once.
-            Ok(Some(theirs)) => match self.own_record(member).await {
-                Ok(newer) if theirs.0.as_ref() == Some(&newer) => Comparison::Same,
+            Ok(theirs) => match self.own_record(member).await {
+                Ok(newer) if theirs.as_ref() == Some(&newer) => Comparison::Same,
                 Ok(_) => Comparison::Different { other: leader },
                 Err(unclear) => unclear,
             },
@@ -256,7 +254,7 @@ impl JoinedNode {
         let deadline = Instant::now() + VOTERS_TIMEOUT;
         let asked = self.other_voters().into_iter().map(|(node, at)| async move {
             let found = self.network.read_record(node, &at, deadline).await;
-            found.ok().flatten().map(|found| (node, found.0))
+            found.ok().map(|found| (node, found))
         });
         join_all(asked).await.into_iter().flatten().collect()
     }

@@ -10,7 +10,6 @@ mod watching;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::Feature;
 use tokio::time::{Instant, timeout};
 
 use self::allowance::{Allowance, Moment};
@@ -146,11 +145,9 @@ impl Node {
             return None;
         }
 
-        let has_level = self.quorum_record_name().is_some();
         let state = self.without_quorum.lock();
         let why = match state.allowance {
             None => "it has no valid confirmation by a leader",
-            Some(_) if !has_level => "the feature level is too low",
             Some(allowance) if allowance.left(limit, Moment::now()).is_none() => {
                 "registry.reads_without_quorum_seconds have passed"
             }
@@ -176,14 +173,14 @@ impl Node {
             || matches!(self.health.store(), StoreUse::Different { .. })
     }
 
-    /// Returns `None` while a leader of an older release is possible, which would write no record.
+    /// Returns `None` until this node has the history at a level at which it may serve.
     fn quorum_record_name(&self) -> Option<String> {
-        let (history, level) = self.installation().ok()?;
-        (level >= Feature::QUORUM_RECORD.level).then(|| QuorumRecord::name(&history))
+        let (history, _) = self.installation().ok()?;
+        self.has_supported_level().then(|| QuorumRecord::name(&history))
     }
 
     /// Sleeps, and returns false as soon as the node stops.
-    async fn runs_after(&self, pause: Duration) -> bool {
+    pub(super) async fn runs_after(&self, pause: Duration) -> bool {
         timeout(pause, self.stopping.cancelled()).await.is_err()
     }
 }

@@ -39,10 +39,10 @@ impl Admission for AdmissionService {
             node: file.node.unwrap_or_default(),
             incarnation: file.incarnation,
             name: self.host.name.clone(),
-            state_format: self.host.state_format,
             release: RELEASE.to_owned(),
             leader: leader.map(|(node, member)| member_to_pb(node, &member)),
             feature_level_max: Some(NEWEST_LEVEL),
+            feature_level: Some(status.as_ref().map_or(0, |status| status.feature_level)),
             history: status.map(|status| status.history).filter(|history| !history.is_empty()),
         }))
     }

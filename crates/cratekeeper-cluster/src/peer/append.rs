@@ -187,7 +187,7 @@ impl Session {
                 self.connection.introduce(About {
                     release: about.release,
                     feature_level_max: about.feature_level_max,
-                    name: about.name,
+                    name: about.name.unwrap_or_default(),
                     config_hash: about.config_hash,
                 });
                 Ok(None)

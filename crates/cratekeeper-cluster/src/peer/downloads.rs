@@ -4,7 +4,7 @@ use bytes::Bytes;
 use cratekeeper_domain::PackageId;
 use cratekeeper_wire::pb::peer as pb;
 use tokio::time::Instant;
-use tonic::{Code, Status};
+use tonic::Status;
 
 use super::client::PeerNetwork;
 use super::dial::{Purpose, describe, within};
@@ -48,10 +48,7 @@ impl PeerNetwork {
 }
 
 fn unanswered(node: u64, status: &Status) -> QuestionError {
-    if status.code() == Code::Unimplemented {
-        return QuestionError::OlderRelease;
-    }
     let cause = describe(status);
     tracing::info!(node, cause, "cannot ask a node for its last downloads");
-    QuestionError::Failed
+    QuestionError
 }

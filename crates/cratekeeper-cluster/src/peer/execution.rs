@@ -101,7 +101,7 @@ async fn receive(
 }
 
 /// Executes a command that another node has forwarded.
-pub(super) async fn execute(joined: &MemberState, message: pb::ExecuteRequest) -> Answer {
+async fn execute(joined: &MemberState, message: pb::ExecuteRequest) -> Answer {
     let deadline = deadline(message.remaining_ms);
     let since = message.since.unwrap_or(u64::MAX);
     let request =

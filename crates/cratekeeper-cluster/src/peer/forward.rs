@@ -34,9 +34,6 @@ const ASKED_EVERY: Duration = Duration::from_secs(4);
 /// A single request may be lost with a connection.
 const UNREACHABLE_AFTER: Duration = Duration::from_secs(2);
 
-/// The record of a node, as another node finds it in its tarball store.
-pub(crate) struct StoredRecord(pub(crate) Option<Bytes>);
-
 impl PeerNetwork {
     /// Asks `node` to execute a request. `NotLeader(None)` means that nothing was done, for example because `node` could not be reached.
     pub(crate) async fn execute(
@@ -48,7 +45,13 @@ impl PeerNetwork {
         deadline: Instant,
     ) -> Result<CommandOutcome, CallError<ExecuteError>> {
         let sent = self.send_command(node, at, request_to_pb(request, since, deadline));
-        self.executed(node, within(deadline + REPLY_GRACE, sent).await)
+        match within(deadline + REPLY_GRACE, sent).await {
+            Ok(reply) => execute_reply_from_pb(reply),
+            Err(status) if self.cannot_have_started(node, &status) => {
+                Err(CallError::NotLeader(None))
+            }
+            Err(_) => Err(ExecuteError::OutcomeUnknown.into()),
+        }
     }
 
     /// Sends a command through the stream to `node`, which opens if there is none.
@@ -81,38 +84,6 @@ impl PeerNetwork {
         Ok(stream)
     }
 
-    /// Like `execute`, for a node that may run a release without streams of commands.
-    pub(crate) async fn execute_alone(
-        &self,
-        node: u64,
-        at: &Member,
-        request: &Request,
-        since: u64,
-        deadline: Instant,
-    ) -> Result<CommandOutcome, CallError<ExecuteError>> {
-        let Ok((mut client, stamp)) = self.client(node, at, Purpose::Commands) else {
-            return Err(CallError::NotLeader(None));
-        };
-        let mut call = stamped(&stamp, request_to_pb(request, since, deadline));
-        trace::put(&mut trace::MetadataInjector(call.metadata_mut()));
-        let sent = client.execute(call);
-        self.executed(node, within(deadline + REPLY_GRACE, sent).await)
-    }
-
-    fn executed(
-        &self,
-        node: u64,
-        reply: Result<pb::ExecuteReply, Status>,
-    ) -> Result<CommandOutcome, CallError<ExecuteError>> {
-        match reply {
-            Ok(reply) => execute_reply_from_pb(reply),
-            Err(status) if self.cannot_have_started(node, &status) => {
-                Err(CallError::NotLeader(None))
-            }
-            Err(_) => Err(ExecuteError::OutcomeUnknown.into()),
-        }
-    }
-
     /// Asks the leader what this node must apply to see everything that any node has acknowledged before. Also adopts its cookie key.
     pub(crate) async fn read_index(
         &self,
@@ -127,7 +98,7 @@ impl PeerNetwork {
         match reply.outcome {
             Some(Outcome::Index(index)) => {
                 cookie_key.adopt(&reply.cookie_key);
-                Ok(ReadIndex { index: LogIndex(index), has_lease: reply.awaited.unwrap_or(true) })
+                Ok(ReadIndex { index: LogIndex(index), has_lease: reply.awaited == Some(true) })
             }
             Some(Outcome::NotLeader(leader)) => Err(not_leader(leader)),
             Some(Outcome::NoLeader(_)) | None => Err(NoQuorum.into()),
@@ -155,7 +126,7 @@ impl PeerNetwork {
         Some(LeaderSighting {
             leader,
             heard: heard_ms_ago.map(Duration::from_millis),
-            term: reply.term,
+            term: reply.term.unwrap_or_default(),
         })
     }
 
@@ -269,22 +240,17 @@ impl PeerNetwork {
         }
     }
 
-    /// Returns the record of this node from the tarball store of `node`. `None` means that `node` runs a release that cannot answer.
-    /// The error describes what failed.
+    /// Returns the record of this node from the tarball store of `node`. The error describes what failed.
     pub(crate) async fn read_record(
         &self,
         node: u64,
         at: &Member,
         deadline: Instant,
-    ) -> Result<Option<StoredRecord>, String> {
+    ) -> Result<Option<Bytes>, String> {
         let client = self.client(node, at, Purpose::Commands);
         let (mut client, stamp) = client.map_err(|status| describe(&status))?;
         let call = client.read_record(stamped(&stamp, pb::ReadRecordRequest {}));
-        match within(deadline, call).await {
-            Ok(reply) => Ok(Some(StoredRecord(reply.record))),
-            Err(status) if status.code() == Code::Unimplemented => Ok(None),
-            Err(status) => Err(describe(&status)),
-        }
+        within(deadline, call).await.map(|reply| reply.record).map_err(|status| describe(&status))
     }
 
     fn changed(

@@ -20,7 +20,7 @@ use crate::{
     ClusterStatus, CommandOutcome, ExecuteError, MemberRole, MemberStatus, MembershipError, Request,
 };
 
-/// Sent as a fault, because older releases would retry after an unknown outcome.
+/// Sent as a fault, because the sender would retry after an unknown outcome.
 const DEFECT: &str = "the entry cannot be applied";
 
 /// The message contains the time left, because the clocks of two machines may differ.

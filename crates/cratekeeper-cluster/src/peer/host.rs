@@ -55,10 +55,10 @@ pub(crate) struct ReadIndex {
 #[derive(Debug)]
 pub(crate) struct LeaderSighting {
     pub(crate) leader: Option<(u64, Member)>,
-    /// How long ago the member has heard that leader. `None` if it never has, or runs an older release.
+    /// How long ago the member has heard that leader. `None` if it never has.
     pub(crate) heard: Option<Duration>,
-    /// Term of the newest vote that the member knows. `None` if it runs an older release.
-    pub(crate) term: Option<u64>,
+    /// Term of the newest vote that the member knows.
+    pub(crate) term: u64,
 }
 
 /// What other nodes ask a member.

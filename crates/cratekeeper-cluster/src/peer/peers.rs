@@ -51,8 +51,6 @@ struct Peer {
     applied: LogIndex,
     /// When the peer lacked entries up to `applied`: first, and last.
     lacked: Option<(Instant, Instant)>,
-    /// The newest write when the peer's lease expired. Only needed for releases before 0.3.
-    missed_up_to: LogIndex,
 }
 
 #[derive(Debug, Default)]
@@ -63,8 +61,6 @@ struct Table {
     term: u64,
     /// When a quorum last answered this node.
     quorum_acked_at: Option<Instant>,
-    /// The highest index a write has waited for.
-    newest_write: LogIndex,
     /// How often a lease has expired while a write waited.
     expirations: u64,
     /// The value of `expirations` at which this node last confirmed that it leads.
@@ -120,7 +116,7 @@ impl Peers {
         let table = self.table.lock();
         let peer = table.peers.get(&node)?;
         let connected = peer.report.as_ref().is_some_and(|report| report.connected);
-        connected.then(|| peer.about.clone().unwrap_or_else(About::of_first_release))
+        peer.about.clone().filter(|_| connected)
     }
 
     fn introduce(&self, node: u64, connection: u64, about: About) {
@@ -238,11 +234,8 @@ impl Peers {
         };
         peer.is_silent = false;
         peer.note_applied(report.applied_index);
-        // Releases before 0.3 never ask for a lease, and serve reads anyway.
-        let asks = peer.about.as_ref().is_some_and(|it| it.name.is_some());
-        let returns = !asks && peer.missed_up_to <= peer.applied;
-        peer.holds_lease = !report.stopped && (peer.holds_lease || returns);
         if report.stopped {
+            peer.holds_lease = false;
             peer.late.clear();
         }
         peer.report = Some(PeerReport { report, heard: now, connected: true });
@@ -285,7 +278,6 @@ impl Table {
 
     /// Returns `None` if all holders have applied the log up to `index`.
     fn wait_for(&mut self, index: LogIndex) -> Option<oneshot::Receiver<()>> {
-        self.newest_write = self.newest_write.max(index);
         if index <= self.applied_by_all_holders() {
             return None;
         }
@@ -311,7 +303,6 @@ impl Table {
             if until <= now {
                 peer.holds_lease = false;
                 peer.late.clear();
-                peer.missed_up_to = self.newest_write;
                 self.expirations += 1;
                 let behind = peer.applied.lag_behind(index);
                 tracing::warn!(node, behind, "writes no longer wait for a node that is late");
@@ -344,7 +335,9 @@ pub(crate) struct Connection {
 
 impl Connection {
     pub(crate) fn hear_clock(&self, time_ms: Option<u64>) {
-        self.peers.clocks.hear(self.node, time_ms);
+        if let Some(time_ms) = time_ms {
+            self.peers.clocks.hear(self.node, time_ms);
+        }
     }
 
     pub(crate) fn introduce(&self, about: About) {

@@ -162,26 +162,6 @@ async fn after_a_loss_of_contact_a_write_waits_again_for_every_member() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn writes_wait_again_for_an_older_release_once_it_lacks_nothing() {
-    let peers = leader();
-    peers.connect(2).report(at(100));
-    let (old, new) = (peers.connect(3), peers.connect(4));
-    new.introduce(About {
-        release: "0.3.0".to_owned(),
-        feature_level_max: 5,
-        name: Some("four".to_owned()),
-        config_hash: None,
-    });
-    assert_eq!(wait(&peers, 7).await, 500);
-    old.report(at(6));
-    assert!(!peers.renews_lease(3, 1));
-    old.report(at(7));
-    new.report(at(7));
-    assert!(peers.renews_lease(3, 1));
-    assert!(!peers.renews_lease(4, 1), "it has not asked");
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_node_that_shows_each_write_a_little_late_is_never_given_up() {
     let peers = leader();
     peers.connect(2).report(at(100));
@@ -228,16 +208,15 @@ async fn writes_do_not_wait_for_stopped_and_removed_nodes() {
 }
 
 #[tokio::test]
-async fn a_peer_that_reports_no_release_runs_the_first_one() {
+async fn the_release_of_a_peer_is_known_only_for_its_current_stream() {
     let peers = leader();
     let two = peers.connect(2);
     assert_eq!(peers.about(2), None);
     two.report(at(1));
-    assert_eq!(peers.about(2), Some(About::of_first_release()));
     let newer = About {
         release: "9.0.0".to_owned(),
         feature_level_max: 9,
-        name: Some("two".to_owned()),
+        name: "two".to_owned(),
         config_hash: None,
     };
     two.introduce(newer.clone());
@@ -247,7 +226,7 @@ async fn a_peer_that_reports_no_release_runs_the_first_one() {
     assert!(!two.report(at(1)));
     drop(two);
     assert!(again.report(at(1)));
-    assert_eq!(peers.about(2), Some(About::of_first_release()));
+    assert_eq!(peers.about(2), None);
     assert!(peers.get(2).unwrap().connected);
     drop(again);
     assert!(!peers.get(2).unwrap().connected);

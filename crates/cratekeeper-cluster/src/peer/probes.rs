@@ -2,35 +2,53 @@
 
 use bytes::Bytes;
 use cratekeeper_wire::pb::peer as pb;
+use cratekeeper_wire::pb::peer::peer_client::PeerClient;
 use tokio::time::Instant;
-use tonic::{Code, Status};
+use tonic::Status;
 
 use super::client::PeerNetwork;
-use super::dial::{Purpose, within};
-use super::identity::stamped;
+use super::dial::{Dialer, Purpose, within};
+use super::identity::{Stamp, stamped};
 use super::reports::AppliedReport;
 use crate::condition::Fault;
+use crate::identity::Identity;
 use crate::raft_types::Member;
 
 /// Padding that exceeds a jumbo frame.
 static PADDING: [u8; 10 * 1024] = [0; _];
 
+impl Dialer {
+    /// Asks a node of release 0.7.0 for the level in force, which its `hello` lacks. This works before Raft starts.
+    pub(crate) async fn feature_level(
+        &self,
+        me: &Identity,
+        address: &str,
+        there: &pb::HelloReply,
+        deadline: Instant,
+    ) -> Option<u32> {
+        let mut client = PeerClient::new(self.channel(address, Purpose::Control).ok()?);
+        let stamp = Stamp::new(me, there.node, &there.incarnation).ok()?;
+        let status = client.status(stamped(&stamp, pb::StatusRequest::default()));
+        within(deadline, status).await.ok().map(|status| status.feature_level)
+    }
+}
+
 impl PeerNetwork {
-    /// Asks a node about itself. `None` means that its release cannot answer. `own` is the fault of this node.
+    /// Asks a node about itself. `own` is the fault of this node.
     pub(crate) async fn report(
         &self,
         node: u64,
         at: &Member,
         own: Option<Fault>,
         deadline: Instant,
-    ) -> Result<Option<AppliedReport>, Status> {
+    ) -> Result<AppliedReport, Status> {
         let test_writes = own == Some(Fault::BlobWrites);
         let request = pb::ProbeRequest { test_writes, padding: Bytes::new() };
         // No large message can block this connection.
         self.probe(node, at, Purpose::Control, request, deadline).await
     }
 
-    /// Sends a large message there and back. With an older release, that succeeds without a test.
+    /// Sends a large message there and back.
     pub(crate) async fn echo(
         &self,
         node: u64,
@@ -49,12 +67,9 @@ impl PeerNetwork {
         purpose: Purpose,
         request: pb::ProbeRequest,
         deadline: Instant,
-    ) -> Result<Option<AppliedReport>, Status> {
+    ) -> Result<AppliedReport, Status> {
         let (mut client, stamp) = self.client(node, at, purpose)?;
-        match within(deadline, client.probe(stamped(&stamp, request))).await {
-            Ok(reply) => Ok(reply.report.map(AppliedReport::from)),
-            Err(status) if status.code() == Code::Unimplemented => Ok(None),
-            Err(status) => Err(status),
-        }
+        let reply = within(deadline, client.probe(stamped(&stamp, request))).await?;
+        Ok(reply.report.unwrap_or_default().into())
     }
 }

@@ -1,6 +1,5 @@
 //! What a node reports about itself on each append stream.
 
-use cratekeeper_domain::FIRST_LEVEL;
 use cratekeeper_wire::pb::peer as pb;
 use tokio::time::Instant;
 
@@ -19,7 +18,7 @@ pub(crate) struct AppliedReport {
     pub(crate) ready: bool,
     /// The node is about to stop.
     pub(crate) draining: bool,
-    /// Free space on the disk of the data directory. `None` if the node runs an older release or cannot read it.
+    /// Free space on the disk of the data directory. `None` if the node cannot read it.
     pub(crate) free_disk_bytes: Option<u64>,
     /// Crate versions that the node has prefetched, and those that it lacks. `None` if it does not prefetch.
     pub(crate) cached_crates: Option<u64>,
@@ -92,22 +91,10 @@ pub(crate) struct About {
     pub(crate) release: String,
     /// The highest feature level that the node supports.
     pub(crate) feature_level_max: u32,
-    /// Name in the node's configuration. `None` if it runs an older release.
-    pub(crate) name: Option<String>,
+    /// Name in the node's configuration.
+    pub(crate) name: String,
     /// See `MemberStatus::config_hash`.
     pub(crate) config_hash: Option<String>,
-}
-
-impl About {
-    /// The values of release 0.1.0, which does not report them.
-    pub(super) fn of_first_release() -> About {
-        About {
-            release: FIRST_LEVEL.since.to_owned(),
-            feature_level_max: FIRST_LEVEL.level,
-            name: None,
-            config_hash: None,
-        }
-    }
 }
 
 /// The last report of a peer.

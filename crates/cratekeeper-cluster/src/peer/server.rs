@@ -304,16 +304,6 @@ impl Peer for PeerCalls {
         Ok(Response::new(ReceiverStream::new(outgoing)))
     }
 
-    async fn execute(
-        &self,
-        call: Request<pb::ExecuteRequest>,
-    ) -> Result<Response<pb::ExecuteReply>, Status> {
-        let joined = self.for_member(&call)?;
-        let span = trace::call_span("Execute", &trace::MetadataExtractor(call.metadata()));
-        let executing = execution::execute(joined, call.into_inner());
-        executing.instrument(span).await.map(Response::new)
-    }
-
     async fn commands(
         &self,
         call: Request<Streaming<pb::NumberedCommand>>,
@@ -548,13 +538,8 @@ impl Answering {
     }
 }
 
-/// Nodes of older releases send none.
 fn author(by: Option<pb_event::Actor>) -> Result<Actor, Status> {
-    let by = by
-        .map(|by| decode_actor(Some(&by)))
-        .transpose()
-        .map_err(|error| Status::invalid_argument(error.to_string()))?;
-    Ok(by.unwrap_or_default())
+    decode_actor(by.as_ref()).map_err(|error| Status::invalid_argument(error.to_string()))
 }
 
 fn malformed(error: MalformedMessage) -> Status {

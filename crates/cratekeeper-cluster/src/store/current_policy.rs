@@ -7,8 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use cratekeeper_domain::{
-    Feature, FixParts, Policy, PublicAdvisories, StreamId, StreamState, UpstreamCrate,
-    UpstreamCrateId,
+    FixParts, Policy, PublicAdvisories, StreamId, StreamState, UpstreamCrate, UpstreamCrateId,
 };
 use parking_lot::Mutex;
 
@@ -42,7 +41,7 @@ pub(crate) struct CurrentPolicy {
 struct Known {
     complete: CompletePolicy,
     parts: FixParts,
-    /// False if no rule or advisory makes them necessary, or an older node would ignore them.
+    /// False if no rule or advisory makes them necessary.
     needs_parts: bool,
 }
 
@@ -106,11 +105,11 @@ impl CurrentPolicy {
         !self.changed.lock().all
     }
 
-    /// `load` returns the policy without the parts of fixes, and the feature level.
+    /// `load` returns the policy without the parts of fixes.
     pub(crate) fn get(
         &self,
         generations: &Generations,
-        load: impl FnOnce() -> Result<(FoldedStream, u32), StorageError>,
+        load: impl FnOnce() -> Result<FoldedStream, StorageError>,
         now_ms: u64,
     ) -> Result<CompletePolicy, StorageError> {
         let mut known = self.known.lock();
@@ -119,9 +118,9 @@ impl CurrentPolicy {
         if changed.all || known.depends_on(&changed.crates) {
             let search = known.complete.parts_search + 1;
             let updated = if changed.all {
-                load().and_then(|(policy, level)| {
+                load().and_then(|policy| {
                     let complete = CompletePolicy::without_parts(&policy, self.osv.lock().clone());
-                    Known::new(&generations.live(), complete, level, now_ms)
+                    Known::new(&generations.live(), complete, now_ms)
                 })
             } else {
                 known.updated(&generations.live(), changed.crates, now_ms)
@@ -142,12 +141,10 @@ impl Known {
     fn new(
         database: &Database,
         complete: CompletePolicy,
-        feature_level: u32,
         now_ms: u64,
     ) -> Result<Known, StorageError> {
-        let needs_parts = feature_level >= Feature::FIX_PARTS.level
-            && complete.policy.age_ms_max().is_some()
-            && !complete.policy.advisories.is_empty();
+        let needs_parts =
+            complete.policy.age_ms_max().is_some() && !complete.policy.advisories.is_empty();
         if !needs_parts {
             return Ok(Known { complete, ..Known::default() });
         }

@@ -148,7 +148,7 @@ impl State {
 
     /// Returns the policy for mirrored crates, as all verdicts need it.
     pub(crate) fn policy(&self) -> Result<CompletePolicy, StorageError> {
-        let load = || Ok((self.folded(&StreamId::Policy)?, self.feature_level()?));
+        let load = || self.folded(&StreamId::Policy);
         self.complete_policy.get(&self.generations, load, self.clock.now_ms())
     }
 

@@ -233,7 +233,7 @@ mod tests {
         invalid role "watcher": expected "voter" or "reader". Correct node.role.
         invalid start "found": expected "join" or "ordinal", because a reader cannot bootstrap a cluster. Correct cluster.start.
         invalid time 9999: expected 0 to 3600 seconds. Correct node.drain_wait_seconds.
-        invalid feature level 99: expected 1 to 26. Correct cluster.feature_level_max.
+        cluster.feature_level_max is 99, but this release knows feature levels only up to 26. Correct or remove the key
         invalid rate 100: expected at least 65536 bytes per second. Correct peer.snapshot_bytes_per_second.
         invalid address "node-2": expected a host and a port, such as "cratekeeper-0.example.org:8081". Correct cluster.peers.
         invalid address "a:8081 b:8081": expected a host and a port, such as "cratekeeper-0.example.org:8081". Correct cluster.peers.

@@ -19,27 +19,26 @@ const METRICS_UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Starts every [`LeaderTask`]. Those without [`on_leader`] prepare something on each node first.
 pub(super) fn start_leader_tasks(app: &Arc<App>, settings: &Settings) -> Vec<Task> {
-    let mut tasks = vec![
-        keep_running("sweep", app, sweep::keep_sweeping),
-        on_leader("public_files", app, sweep::public_files::PublicCleaning),
-        on_leader("retention", app, sweep::retention::DailyRetention::new),
-        on_leader("quotas", app, QuotaWatch::new),
-        on_leader("advisory_watch", app, advisory_watch::AdvisoryWatch),
-        keep_running(
-            "advisories",
-            app,
-            |it| async move { it.mirrors.osv.rustsec.maintain().await },
-        ),
-    ];
+    let mut tasks =
+        vec![
+            after_upgrade("sweep", app, sweep::keep_sweeping),
+            on_leader("public_files", app, sweep::public_files::PublicCleaning),
+            on_leader("retention", app, sweep::retention::DailyRetention::new),
+            on_leader("quotas", app, QuotaWatch::new),
+            on_leader("advisory_watch", app, advisory_watch::AdvisoryWatch),
+            after_upgrade("advisories", app, |it| async move {
+                it.mirrors.osv.rustsec.maintain().await
+            }),
+        ];
     tasks.extend(settings.backup.clone().map(|backup| {
-        keep_running("backups", app, move |app| {
+        after_upgrade("backups", app, move |app| {
             let spool = app.settings.spool_dir.clone();
             run_scheduled_backups(app.cluster.clone(), app.store.clone(), spool, backup.clone())
         })
     }));
     tasks.extend(app.webhooks.values().cloned().map(|webhook| {
         let data_dir = settings.data_dir.clone();
-        keep_running("webhooks", app, move |app| {
+        after_upgrade("webhooks", app, move |app| {
             keep_delivering(app, webhook.clone(), data_dir.clone())
         })
     }));
@@ -55,24 +54,44 @@ fn on_leader<T: LeaderTask + 'static>(
     app: &Arc<App>,
     new: fn(Arc<App>) -> T,
 ) -> Task {
-    keep_running(name, app, move |app| app.cluster.run_as_leader(new(Arc::clone(&app))))
+    after_upgrade(name, app, move |app| app.cluster.run_as_leader(new(Arc::clone(&app))))
+}
+
+/// Runs a task once the history has a supported feature level. Until then, older nodes may still run, and could not read what it stores.
+pub(super) fn after_upgrade<F: Future<Output = ()> + Send>(
+    name: &'static str,
+    app: &Arc<App>,
+    run: impl Fn(Arc<App>) -> F + Send + 'static,
+) -> Task {
+    keep_running(name, app, move |app: Arc<App>| {
+        let running = run(Arc::clone(&app));
+        async move {
+            let mut sequence = app.cluster.sequence();
+            while !app.cluster.has_supported_level() {
+                if sequence.changed().await.is_err() {
+                    return;
+                }
+            }
+            running.await;
+        }
+    })
 }
 
 /// Starts the other tasks that need only the shared state.
 pub(super) fn start_background(app: &Arc<App>, metrics: &PrometheusHandle) -> Vec<Task> {
     vec![
         keep_running("metrics", metrics, keep_up),
-        keep_running("osv", app, |it| {
+        after_upgrade("osv", app, |it| {
             it.mirrors.osv.clone().maintain(it.settings.spool_dir.clone())
         }),
-        keep_running("sboms", app, sboms::keep_current),
+        after_upgrade("sboms", app, sboms::keep_current),
         keep_running("supervisor", &app.cluster, supervisor::send_reports),
         keep_running("store", app, |it| store_watch::watch(it.cluster.clone(), it.store.clone())),
-        keep_running("mirrors", app, |app| async move { app.mirrors.maintain().await }),
-        keep_running("downloads", app, async |it| it.downloads.keep_sharing(&it.cluster).await),
-        keep_running("users", app, async |it| it.downloaded_by.keep_sharing(&it.cluster).await),
-        keep_running("refusals", app, async |it| it.refusals.keep_sharing(&it.cluster).await),
-        keep_running("token_uses", app, async |it| {
+        after_upgrade("mirrors", app, |app| async move { app.mirrors.maintain().await }),
+        after_upgrade("downloads", app, async |it| it.downloads.keep_sharing(&it.cluster).await),
+        after_upgrade("users", app, async |it| it.downloaded_by.keep_sharing(&it.cluster).await),
+        after_upgrade("refusals", app, async |it| it.refusals.keep_sharing(&it.cluster).await),
+        after_upgrade("token_uses", app, async |it| {
             it.authentication.token_uses.keep_sharing(&it.cluster).await;
         }),
     ]

@@ -1,9 +1,9 @@
 //! The structs and enums that only commands contain ⇄ protobuf.
 
 use cratekeeper_domain::{
-    BeginJob, Dismissal, DueRelease, FIRST_LEVEL, ImportedVersion, IssueToken, NewCluster,
-    PlanPosition, Publish, ReleaseChange, ReportedVersion, SbomChange, SbomOrigin, SignIn,
-    UnusedFile, UsedFile, UsedVersion, VersionMark,
+    BeginJob, Dismissal, DueRelease, ImportedVersion, IssueToken, NewCluster, PlanPosition,
+    Publish, ReleaseChange, ReportedVersion, SbomChange, SbomOrigin, SignIn, UnusedFile, UsedFile,
+    UsedVersion, VersionMark,
 };
 
 use crate::pb::event;
@@ -69,7 +69,7 @@ impl Wire<pb::Found> for NewCluster {
     fn from_wire(found: pb::Found, _: &'static str) -> Result<Self, DecodeError> {
         let pb::Found { cluster, history, admin, token, hash, feature_level } = found;
         convert_variables!(from_wire admin, token, hash);
-        let feature_level = feature_level.unwrap_or(FIRST_LEVEL.level);
+        let feature_level = feature_level.unwrap_or_default();
         Ok(NewCluster { cluster, history, admin, token, hash, feature_level })
     }
 }

@@ -874,24 +874,23 @@ pub struct HelloReply {
     pub incarnation: ::prost::alloc::string::String,
     #[prost(string, tag = "4")]
     pub name: ::prost::alloc::string::String,
-    /// The newest format of the state that this node can read, and its release.
-    #[prost(uint32, tag = "5")]
-    pub state_format: u32,
     #[prost(string, tag = "6")]
     pub release: ::prost::alloc::string::String,
     /// The leader as far as this node knows.
     #[prost(message, optional, tag = "7")]
     pub leader: ::core::option::Option<Member>,
-    /// The highest feature level that this node supports; absent: 1, release 0.1.0.
+    /// The highest feature level that this node supports.
     #[prost(uint32, optional, tag = "8")]
     pub feature_level_max: ::core::option::Option<u32>,
-    /// ID of the history on this node; absent before release 0.2, and if it is unknown.
+    /// ID of the history on this node; absent if it is unknown.
     #[prost(string, optional, tag = "9")]
     pub history: ::core::option::Option<::prost::alloc::string::String>,
-    /// The data directory belongs to no node, so a cluster may be founded without this one. A release that does not know this field
-    /// also reports no cluster while a member starts.
+    /// The data directory belongs to no node, so a cluster may be founded without this one.
     #[prost(bool, tag = "10")]
     pub vacant: bool,
+    /// The level in force on this node, and 0 until it has started Raft. Absent in release 0.7.0 and before.
+    #[prost(uint32, optional, tag = "11")]
+    pub feature_level: ::core::option::Option<u32>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct JoinRequest {
@@ -901,15 +900,12 @@ pub struct JoinRequest {
     pub name: ::prost::alloc::string::String,
     #[prost(string, tag = "3")]
     pub address: ::prost::alloc::string::String,
-    /// 1 in every release, because release 0.1.0 rejects nodes with another value. Feature levels have replaced it.
-    #[prost(uint32, tag = "4")]
-    pub state_format: u32,
     #[prost(string, tag = "5")]
     pub release: ::prost::alloc::string::String,
     /// The node never becomes a voter.
     #[prost(bool, tag = "6")]
     pub reader: bool,
-    /// The highest feature level that this node supports; absent: 1, release 0.1.0.
+    /// The highest feature level that this node supports.
     #[prost(uint32, optional, tag = "7")]
     pub feature_level_max: ::core::option::Option<u32>,
 }
@@ -985,7 +981,7 @@ pub struct AppendRequest {
     /// sender still does.
     #[prost(bool, tag = "6")]
     pub without_majority: bool,
-    /// Only in heartbeats: the time of a majority, in milliseconds since 1970. Absent before release 0.5, and while the leader does not know it.
+    /// Only in heartbeats: the time of a majority, in milliseconds since 1970. Absent while the leader does not know it.
     #[prost(uint64, optional, tag = "7")]
     pub time_ms: ::core::option::Option<u64>,
     /// Only in heartbeats: the leader cannot confirm reads until a slow write to its disk has ended.
@@ -1034,7 +1030,7 @@ pub mod append_stream_reply {
         Result(super::AppendReply),
         #[prost(message, tag = "2")]
         Applied(super::Applied),
-        /// The first reply on a stream; release 0.1.0 does not send it.
+        /// The first reply on a stream.
         #[prost(message, tag = "3")]
         About(super::About),
     }
@@ -1050,10 +1046,10 @@ pub struct About {
     /// As in Applied. It is also here, so that a new leader knows the time with the first answer.
     #[prost(uint64, optional, tag = "20")]
     pub time_ms: ::core::option::Option<u64>,
-    /// Its name, as configured now. Absent before release 0.3.
+    /// Its name, as configured now.
     #[prost(string, optional, tag = "21")]
     pub name: ::core::option::Option<::prost::alloc::string::String>,
-    /// Hash of the settings that all nodes should share. Absent before release 0.7.
+    /// Hash of the settings that all nodes should share.
     #[prost(string, optional, tag = "22")]
     pub config_hash: ::core::option::Option<::prost::alloc::string::String>,
 }
@@ -1087,10 +1083,9 @@ pub struct Applied {
     /// It has received requests on this stream that it has not answered yet.
     #[prost(bool, tag = "9")]
     pub is_writing: bool,
-    /// Condition of the disk of its data directory: 0 working, 1 low on space, 2 full, 3 slow, 4 stalled. Always 0 before release 0.6.
+    /// Condition of the disk of its data directory: 0 working, 1 low on space, 2 full, 3 slow, 4 stalled.
     #[prost(uint32, tag = "10")]
     pub disk: u32,
-    /// Absent before release 0.7.
     #[prost(message, optional, tag = "11")]
     pub diagnosis: ::core::option::Option<Diagnosis>,
     /// Crate versions that it has prefetched, and those that it lacks. Absent if it does not prefetch.
@@ -1098,7 +1093,7 @@ pub struct Applied {
     pub cached_crates: ::core::option::Option<u64>,
     #[prost(uint64, optional, tag = "13")]
     pub missing_crates: ::core::option::Option<u64>,
-    /// Time of its clock, in milliseconds since 1970. Absent before release 0.3.
+    /// Time of its clock, in milliseconds since 1970.
     #[prost(uint64, optional, tag = "20")]
     pub time_ms: ::core::option::Option<u64>,
 }
@@ -1140,7 +1135,7 @@ pub struct VoteRequest {
     /// Asks whether the node would vote this way. Nothing is stored.
     #[prost(bool, tag = "4")]
     pub pre_vote: bool,
-    /// The candidate is still saving its own vote, and will ask again. So the reply does not wait for the disk. Older releases wait.
+    /// The candidate is still saving its own vote, and will ask again. So the reply does not wait for the disk.
     #[prost(bool, tag = "5")]
     pub early: bool,
 }
@@ -1220,7 +1215,7 @@ pub struct SnapshotFile {
     pub name: ::prost::alloc::string::String,
     #[prost(uint64, tag = "2")]
     pub size: u64,
-    /// Release 0.1.0 compares only this.
+    /// The only hash in snapshots of release 0.1.0.
     #[prost(bytes = "bytes", tag = "3")]
     pub sha256: ::prost::bytes::Bytes,
     /// Compared instead of `sha256` if it is present, because it is many times faster on processors without instructions for SHA-256.
@@ -1330,8 +1325,7 @@ pub struct ExecuteRequest {
     /// Time until the caller's deadline.
     #[prost(uint64, tag = "5")]
     pub remaining_ms: u64,
-    /// Sequence of the newest event on the node that received the request. If an earlier attempt succeeded, its events are after it. Absent in
-    /// release 0.1.
+    /// Sequence of the newest event on the node that received the request. If an earlier attempt succeeded, its events are after it.
     #[prost(uint64, optional, tag = "6")]
     pub since: ::core::option::Option<u64>,
     /// Present instead of the token if the caller is a person who has signed in, or a job.
@@ -1366,7 +1360,7 @@ pub mod execute_reply {
         /// Storage failed before anything was written.
         #[prost(string, tag = "8")]
         Fault(::prost::alloc::string::String),
-        /// Nothing was written. A release that does not know this value retries until its deadline.
+        /// Nothing was written.
         #[prost(message, tag = "9")]
         DiskFull(super::Nothing),
     }
@@ -1415,16 +1409,16 @@ pub struct Rejected {
 pub struct ReadIndexRequest {
     #[prost(uint64, tag = "1")]
     pub remaining_ms: u64,
-    /// No client waits for the answer, so the leader can wait for its next heartbeat. Older releases always send extra ones.
+    /// No client waits for the answer, so the leader can wait for its next heartbeat.
     #[prost(bool, tag = "2")]
     pub with_heartbeat: bool,
-    /// Before it answers, the leader makes sure that writes wait for the node that asks. Older releases do not.
+    /// Before it answers, the leader makes sure that writes wait for the node that asks.
     #[prost(bool, tag = "3")]
     pub await_me: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReadIndexReply {
-    /// With `index`: whether later writes wait until the node that asks shows them. Older releases do not send it.
+    /// With `index`: whether later writes wait until the node that asks shows them.
     #[prost(bool, optional, tag = "4")]
     pub awaited: ::core::option::Option<bool>,
     /// With `not_leader`: time since this node has received a heartbeat of that leader, in milliseconds.
@@ -1433,7 +1427,7 @@ pub struct ReadIndexReply {
     /// Term of the newest vote that this node knows.
     #[prost(uint64, optional, tag = "6")]
     pub term: ::core::option::Option<u64>,
-    /// With `index`: the secret key for the cookies of documentation. Never store or log it. Empty before release 0.7.
+    /// With `index`: the secret key for the cookies of documentation. Never store or log it.
     #[prost(bytes = "bytes", tag = "7")]
     pub cookie_key: ::prost::bytes::Bytes,
     #[prost(oneof = "read_index_reply::Outcome", tags = "1, 2, 3")]
@@ -1541,7 +1535,7 @@ pub struct RemoveRequest {
     pub node: u64,
     #[prost(uint64, tag = "2")]
     pub remaining_ms: u64,
-    /// The administrator who requests it. From feature level 5 on, the leader checks whether this is allowed. Absent before release 0.3.
+    /// The administrator who requests it. The leader checks whether this is allowed.
     #[prost(message, optional, tag = "3")]
     pub by: ::core::option::Option<super::super::event::v1::Actor>,
 }
@@ -1561,7 +1555,7 @@ pub struct LeaveRequest {
     /// If the node is still a member after this time, it was not removed, and continues.
     #[prost(uint64, tag = "1")]
     pub within_ms: u64,
-    /// Only announces the removal: the node reports not ready, but keeps serving. Releases up to 0.3.0 ignore this, and stop serving.
+    /// Only announces the removal: the node reports not ready, but keeps serving.
     #[prost(bool, tag = "2")]
     pub only_announces: bool,
 }
@@ -2325,29 +2319,7 @@ pub mod peer_client {
                 .insert(GrpcMethod::new("cratekeeper.peer.v1.Peer", "Snapshot"));
             self.inner.streaming(req, path, codec).await
         }
-        /// Forwards a command to the leader. A node never forwards what it has received with this call.
-        pub async fn execute(
-            &mut self,
-            request: impl tonic::IntoRequest<super::ExecuteRequest>,
-        ) -> std::result::Result<tonic::Response<super::ExecuteReply>, tonic::Status> {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::CheckedCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/cratekeeper.peer.v1.Peer/Execute",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("cratekeeper.peer.v1.Peer", "Execute"));
-            self.inner.unary(req, path, codec).await
-        }
-        /// The same for many commands. Answers return in any order. From feature level 7 on.
+        /// Forwards commands to the leader. Answers return in any order. A node never forwards what it has received with this call.
         pub async fn commands(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::NumberedCommand>,
@@ -2456,8 +2428,7 @@ pub mod peer_client {
                 .insert(GrpcMethod::new("cratekeeper.peer.v1.Peer", "HandOver"));
             self.inner.unary(req, path, codec).await
         }
-        /// From the leader to a member that it is about to remove. From then on, this member returns nothing older than the cluster. Release
-        /// 0.1.0 does not support it.
+        /// From the leader to a member that it is about to remove. From then on, this member returns nothing older than the cluster.
         pub async fn leave(
             &mut self,
             request: impl tonic::IntoRequest<super::LeaveRequest>,
@@ -2480,7 +2451,6 @@ pub mod peer_client {
             self.inner.unary(req, path, codec).await
         }
         /// Returns the record of the sender, as the receiver finds it in its own tarball store. Shows whether both use the same store.
-        /// Releases before 0.3 do not support it.
         pub async fn read_record(
             &mut self,
             request: impl tonic::IntoRequest<super::ReadRecordRequest>,
@@ -2506,7 +2476,6 @@ pub mod peer_client {
             self.inner.unary(req, path, codec).await
         }
         /// Returns the versions of a package that were downloaded today or yesterday, including what the receiver has not shared yet.
-        /// Releases before 0.4 do not support it.
         pub async fn last_downloads(
             &mut self,
             request: impl tonic::IntoRequest<super::LastDownloadsRequest>,
@@ -2532,7 +2501,6 @@ pub mod peer_client {
             self.inner.unary(req, path, codec).await
         }
         /// Returns who has downloaded what through the receiver, as far as it has not added that to the records yet.
-        /// Releases without feature level 15 do not support it.
         pub async fn new_downloaders(
             &mut self,
             request: impl tonic::IntoRequest<super::NewDownloadersRequest>,
@@ -2557,7 +2525,7 @@ pub mod peer_client {
                 .insert(GrpcMethod::new("cratekeeper.peer.v1.Peer", "NewDownloaders"));
             self.inner.unary(req, path, codec).await
         }
-        /// Returns the condition of the receiver. Releases before 0.7 do not support it.
+        /// Returns the condition of the receiver.
         pub async fn probe(
             &mut self,
             request: impl tonic::IntoRequest<super::ProbeRequest>,
@@ -2633,18 +2601,13 @@ pub mod peer_server {
             &self,
             request: tonic::Request<tonic::Streaming<super::SnapshotPart>>,
         ) -> std::result::Result<tonic::Response<Self::SnapshotStream>, tonic::Status>;
-        /// Forwards a command to the leader. A node never forwards what it has received with this call.
-        async fn execute(
-            &self,
-            request: tonic::Request<super::ExecuteRequest>,
-        ) -> std::result::Result<tonic::Response<super::ExecuteReply>, tonic::Status>;
         /// Server streaming response type for the Commands method.
         type CommandsStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::NumberedAnswer, tonic::Status>,
             >
             + std::marker::Send
             + 'static;
-        /// The same for many commands. Answers return in any order. From feature level 7 on.
+        /// Forwards commands to the leader. Answers return in any order. A node never forwards what it has received with this call.
         async fn commands(
             &self,
             request: tonic::Request<tonic::Streaming<super::NumberedCommand>>,
@@ -2665,20 +2628,17 @@ pub mod peer_server {
             &self,
             request: tonic::Request<super::HandOverRequest>,
         ) -> std::result::Result<tonic::Response<super::ChangeReply>, tonic::Status>;
-        /// From the leader to a member that it is about to remove. From then on, this member returns nothing older than the cluster. Release
-        /// 0.1.0 does not support it.
+        /// From the leader to a member that it is about to remove. From then on, this member returns nothing older than the cluster.
         async fn leave(
             &self,
             request: tonic::Request<super::LeaveRequest>,
         ) -> std::result::Result<tonic::Response<super::LeaveReply>, tonic::Status>;
         /// Returns the record of the sender, as the receiver finds it in its own tarball store. Shows whether both use the same store.
-        /// Releases before 0.3 do not support it.
         async fn read_record(
             &self,
             request: tonic::Request<super::ReadRecordRequest>,
         ) -> std::result::Result<tonic::Response<super::ReadRecordReply>, tonic::Status>;
         /// Returns the versions of a package that were downloaded today or yesterday, including what the receiver has not shared yet.
-        /// Releases before 0.4 do not support it.
         async fn last_downloads(
             &self,
             request: tonic::Request<super::LastDownloadsRequest>,
@@ -2687,7 +2647,6 @@ pub mod peer_server {
             tonic::Status,
         >;
         /// Returns who has downloaded what through the receiver, as far as it has not added that to the records yet.
-        /// Releases without feature level 15 do not support it.
         async fn new_downloaders(
             &self,
             request: tonic::Request<super::NewDownloadersRequest>,
@@ -2695,7 +2654,7 @@ pub mod peer_server {
             tonic::Response<super::NewDownloadersReply>,
             tonic::Status,
         >;
-        /// Returns the condition of the receiver. Releases before 0.7 do not support it.
+        /// Returns the condition of the receiver.
         async fn probe(
             &self,
             request: tonic::Request<super::ProbeRequest>,
@@ -2998,49 +2957,6 @@ pub mod peer_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.streaming(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/cratekeeper.peer.v1.Peer/Execute" => {
-                    #[allow(non_camel_case_types)]
-                    struct ExecuteSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::ExecuteRequest>
-                    for ExecuteSvc<T> {
-                        type Response = super::ExecuteReply;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ExecuteRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::execute(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = ExecuteSvc(inner);
-                        let codec = crate::CheckedCodec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

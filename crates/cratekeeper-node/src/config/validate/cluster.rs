@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use cratekeeper_cluster::{NodeRole, RaftOptions};
-use cratekeeper_domain::{Login, NEWEST_LEVEL, TokenText};
+use cratekeeper_domain::{Login, NEWEST_LEVEL, OLDEST_LEVEL, TokenText};
 
 use super::values::{at_least_one, host_and_port, incorrect, invalid, missing, within};
 use crate::config::file::{Cluster, ConfigFile};
@@ -12,9 +12,17 @@ use crate::config::secret::secret;
 use crate::config::settings::StartSettings;
 
 pub(super) fn feature_level_max(cluster: &Cluster) -> anyhow::Result<Option<u32>> {
-    let key = "cluster.feature_level_max";
-    let check = |level| within("feature level", level, 1..=NEWEST_LEVEL, "", key);
-    cluster.feature_level_max.map(check).transpose()
+    let Some(level) = cluster.feature_level_max else { return Ok(None) };
+    // Ignoring a lower limit would end the rollback that it promises.
+    ensure!(
+        OLDEST_LEVEL <= level,
+        "cluster.feature_level_max is {level}, but this release needs feature level {OLDEST_LEVEL}. To upgrade, make a backup, stop all nodes, remove the key, and start them with this release. Only the backup then leads back"
+    );
+    ensure!(
+        level <= NEWEST_LEVEL,
+        "cluster.feature_level_max is {level}, but this release knows feature levels only up to {NEWEST_LEVEL}. Correct or remove the key"
+    );
+    Ok(Some(level))
 }
 
 pub(super) fn start(

@@ -1,0 +1,124 @@
+//! Keeps a node out of a cluster that still runs below `OLDEST_LEVEL`. As its leader, this node would raise the level, and stop the older
+//! nodes for good. A mistaken rolling update therefore ends here, before Raft starts, and the data directory still works with the old release.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use cratekeeper_base::with_causes;
+use cratekeeper_domain::OLDEST_LEVEL;
+use cratekeeper_wire::pb::peer as pb;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use tokio::time::Instant;
+
+use crate::RELEASE;
+use crate::api::Start;
+use crate::identity::Identity;
+use crate::node::Node;
+use crate::node::lookup::HELLO_TIMEOUT;
+
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// What runs at the address of a peer.
+enum Answer {
+    /// The cluster has a supported level, and only the state of this node lags behind.
+    Supported,
+    /// A node that is upgraded, or empty.
+    Upgraded,
+    /// A node of this older release.
+    Older(String),
+    /// No node of this cluster answers. That includes release 0.1.0, whose messages lack checksums.
+    Silent,
+}
+
+impl Node {
+    /// Waits until no older release answers, and a quorum runs this one. Silence alone proves nothing, because DNS or the network may fail.
+    pub(super) async fn wait_for_upgrade(&self, identity: &Identity) -> Result<(), String> {
+        while !self.has_supported_level() {
+            let Some(obstacle) = self.upgrade_obstacle(identity).await? else { break };
+            self.report_waiting(must_stop_all_nodes(&obstacle));
+            if !self.runs_after(RETRY_INTERVAL).await {
+                return Err("the node was stopped before it joined a cluster".to_owned());
+            }
+        }
+        Ok(())
+    }
+
+    async fn upgrade_obstacle(&self, identity: &Identity) -> Result<Option<String>, String> {
+        let stored = self.state.live().membership().map_err(|error| with_causes(&error))?;
+        let members = stored.membership();
+        let others = || members.nodes().filter(|(node, _)| **node != identity.node);
+
+        // The stored members may be outdated, and a new node has none.
+        let mut addresses = self.configured_peers();
+        addresses.extend(others().map(|(_, at)| at.address.clone()));
+        let ask = |address| async move { (address, self.ask_release(identity, address).await) };
+        let mut answers: FuturesUnordered<_> =
+            addresses.iter().map(String::as_str).map(ask).collect();
+
+        let (mut older, mut upgraded) = (BTreeSet::new(), BTreeSet::new());
+        while let Some((address, answer)) = answers.next().await {
+            match answer {
+                Answer::Supported => return Ok(None),
+                Answer::Upgraded => _ = upgraded.insert(address),
+                Answer::Older(release) => {
+                    _ = older.insert(format!("{address} runs release {release}"))
+                }
+                Answer::Silent => {}
+            }
+        }
+        if !older.is_empty() {
+            return Ok(Some(Vec::from_iter(older).join(", ")));
+        }
+
+        let voters: BTreeSet<u64> = members.voter_ids().collect();
+        let silent: Vec<&str> = others()
+            .filter(|(node, at)| voters.contains(node) && !upgraded.contains(at.address.as_str()))
+            .map(|(_, at)| at.address.as_str())
+            .collect();
+        let has_quorum = silent.is_empty() || 2 * silent.len() < voters.len();
+        Ok((!has_quorum).then(|| format!("this release does not answer at {}", silent.join(", "))))
+    }
+
+    fn configured_peers(&self) -> BTreeSet<String> {
+        let (Start::Found { peers, .. } | Start::Join { peers, .. }) = &self.options.start;
+        let invited = self.host.invitations.borrow().clone().map(|it| it.peers);
+        let all = peers.iter().cloned().chain(invited.into_iter().flatten());
+        all.filter(|address| *address != self.options.peer_address).collect()
+    }
+
+    async fn ask_release(&self, identity: &Identity, address: &str) -> Answer {
+        let deadline = Instant::now() + HELLO_TIMEOUT;
+        let Ok(there) = self.dialer.hello(address, self.options.hello(), deadline).await else {
+            return Answer::Silent;
+        };
+        if there.vacant {
+            return Answer::Upgraded;
+        }
+        if there.cluster.as_ref().is_some_and(|cluster| *cluster != identity.cluster) {
+            return Answer::Silent;
+        }
+
+        match there.feature_level {
+            Some(OLDEST_LEVEL..) => Answer::Supported,
+            Some(_) => Answer::Upgraded,
+            None => match self.dialer.feature_level(identity, address, &there, deadline).await {
+                Some(OLDEST_LEVEL..) => Answer::Supported,
+                _ => Answer::Older(there.release),
+            },
+        }
+    }
+}
+
+/// Returns why a new node must not ask this peer to join.
+pub(super) fn too_old_to_join(there: &pb::HelloReply) -> Option<String> {
+    (there.feature_level_max() < OLDEST_LEVEL)
+        .then(|| must_stop_all_nodes(&format!("it runs release {}", there.release)))
+}
+
+fn must_stop_all_nodes(obstacle: &str) -> String {
+    format!(
+        "release {RELEASE} needs feature level {OLDEST_LEVEL}, and {obstacle}. To upgrade, stop all nodes, and start them with this release. \
+         To keep serving instead, return this node to its previous release"
+    )
+}
