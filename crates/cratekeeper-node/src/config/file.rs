@@ -716,8 +716,6 @@ pub(super) struct SignIn {
     pub(super) subject_claim: String,
     /// Claim with the groups of a person. `roles` for the app roles of Entra ID, `groups_direct` for GitLab.
     pub(super) groups_claim: String,
-    /// Has no effect. A missing `groups_claim` always means that the person has no groups.
-    pub(super) omits_empty_groups: bool,
     /// Claims that a person must have to sign in, as `name=value`. A value can have alternatives, and `*` at their ends, as in
     /// `groups_direct=acme|acme/*`. Google and gitlab.com need one that names your company, such as `hd=example.com`.
     #[serde(deserialize_with = "list")]
@@ -750,7 +748,6 @@ impl Default for SignIn {
             login_claim: "preferred_username".to_owned(),
             subject_claim: "sub".to_owned(),
             groups_claim: "groups".to_owned(),
-            omits_empty_groups: false,
             required_claims: Vec::new(),
             admin_groups: Vec::new(),
             publisher_groups: vec!["*".to_owned()],

@@ -18,30 +18,6 @@ use crate::config::{LogFormat, LogSettings};
 const REQUEST: &str = "cratekeeper::request";
 /// The parts of openraft that call its core. The core logs its own failures, and those of the storage, under other targets.
 const WITHOUT_CALLERS_OF_RAFT: &str = "openraft::raft=off,openraft::core::heartbeat=off";
-/// Targets of earlier releases, each with those that contain its code today, all without the prefix `cratekeeper`. Longer names come first.
-const MOVED_TARGETS: &[(&str, &[&str])] = &[
-    // Release 0.4.0
-    ("::http::pages", &["web"]),
-    ("::http::docs", &["web::docs"]),
-    ("::http", &["http", "web"]),
-    ("::mirror", &["mirror"]),
-    ("::downloads", &["downloads"]),
-    ("::spool", &["store::spool"]),
-    ("::backup", &["backup"]),
-    ("::listen", &["services::listen"]),
-    ("::old_tokens", &["services::authentication::old_tokens"]),
-    ("::recall", &["services::recall"]),
-    ("::webhooks", &["services::webhooks"]),
-    // Release 0.5.0
-    ("_services::backup", &["backup"]),
-    ("_services::cached_packages", &["services::listings::cached_packages"]),
-    ("_services::old_tokens", &["services::authentication::old_tokens"]),
-    ("_services::quotas", &["services::storage::quotas"]),
-    ("_services::retention", &["services::storage::retention"]),
-    ("_services::sboms", &["services::audit::sboms"]),
-    ("_services::usage", &["services::storage::usage"]),
-    ("_services=", &["services=", "backup="]),
-];
 
 /// Changes the log level.
 #[derive(Clone)]
@@ -117,22 +93,8 @@ fn filter(level: &str) -> anyhow::Result<EnvFilter> {
 fn directives(level: &str) -> String {
     match level {
         "error" | "warn" | "info" => format!("{level},openraft=error"),
-        _ => {
-            // Two old targets can become the same new one. Then the later one counts, so that must be the more specific one.
-            let mut all = Vec::from_iter(level.split(','));
-            all.sort_by_key(|it| (it.matches("::").count(), it.starts_with("cratekeeper_backup")));
-            Vec::from_iter(all.into_iter().map(with_current_targets)).join(",")
-        }
+        _ => level.to_owned(),
     }
-}
-
-/// Translates a directive such as `cratekeeper::mirror=debug`, so that existing configurations keep their meaning.
-fn with_current_targets(directive: &str) -> String {
-    let moved = MOVED_TARGETS.iter().find_map(|(module, targets)| {
-        let rest = directive.strip_prefix("cratekeeper")?.strip_prefix(module)?;
-        Some(Vec::from_iter(targets.iter().map(|target| format!("cratekeeper_{target}{rest}"))))
-    });
-    moved.map_or_else(|| directive.to_owned(), |current| current.join(","))
 }
 
 #[cfg(test)]
@@ -140,22 +102,6 @@ mod tests {
     use tracing::{Level, event_enabled};
 
     use super::*;
-
-    #[test]
-    fn targets_of_earlier_releases_keep_their_meaning() {
-        assert_eq!(
-            directives(
-                "warn,cratekeeper::mirror::osv=debug,cratekeeper::http=off,cratekeeper::serve=info"
-            ),
-            "warn,cratekeeper_http=off,cratekeeper_web=off,cratekeeper::serve=info,cratekeeper_mirror::osv=debug"
-        );
-        assert_eq!(
-            directives(
-                "cratekeeper_services::usage=off,cratekeeper_backup=off,cratekeeper_services=info"
-            ),
-            "cratekeeper_services=info,cratekeeper_backup=info,cratekeeper_backup=off,cratekeeper_services::storage::usage=off"
-        );
-    }
 
     #[test]
     fn no_span_is_enabled_without_traces() {

@@ -30,13 +30,13 @@ pub(super) fn settings(
             "public URL",
             public_url,
             "a URL without a path, because clients of container images use `/v2/` at the root of the host",
-            "http.public_url, or remove \"image\" from packages.formats"
+            "http.public_url, or remove \"image\" from packages.formats, and the upstreams of images"
         )
     );
     Ok(Some(ImageSettings { blob_bytes_max }))
 }
 
-pub(super) fn has_path(public_url: &str) -> bool {
+fn has_path(public_url: &str) -> bool {
     Url::parse(public_url.trim_end_matches('/')).is_ok_and(|url| url.path() != "/")
 }
 
@@ -91,7 +91,9 @@ mod tests {
         let large = judged(url, |config| config.images.blob_bytes_max = u64::MAX);
         assert_snapshot!(large.unwrap_err(), @"invalid size 18446744073709551615: expected 1 to 167772160000 bytes. Correct images.blob_bytes_max.");
         let below = judged("https://example.org/crates", |_| {});
-        assert_snapshot!(below.unwrap_err(), @r#"invalid public URL "https://example.org/crates": expected a URL without a path, because clients of container images use `/v2/` at the root of the host. Correct http.public_url, or remove "image" from packages.formats."#);
+        assert_snapshot!(below.unwrap_err(), @r#"invalid public URL "https://example.org/crates": expected a URL without a path, because clients of container images use `/v2/` at the root of the host. Correct http.public_url, or remove "image" from packages.formats, and the upstreams of images."#);
+        let mirroring = toml::from_str("upstream.hub.format = \"image\"").unwrap();
+        assert!(settings(&mirroring, "https://example.org/crates").is_err());
         assert!(
             judged("https://example.org/crates", |config| config.packages.formats.clear()).is_ok()
         );

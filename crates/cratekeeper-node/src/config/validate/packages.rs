@@ -6,8 +6,8 @@ use cratekeeper_services::app::PackageSettings;
 use cratekeeper_store::OBJECT_BYTES_MAX;
 use url::Url;
 
+use super::upstream;
 use super::values::{invalid, within};
-use super::{images, upstream};
 use crate::config::file::{ConfigFile, Packages};
 
 /// Size of the directory in which files are validated.
@@ -15,13 +15,8 @@ const FILE_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
 
 /// Returns the section with the formats of upstreams, whose packages no client could get otherwise.
 pub(super) fn with_upstreams(config: &ConfigFile) -> Packages {
-    // Images cannot work below a path, but release 0.4.0 starts with such an upstream.
-    let public_url = config.http.public_url.as_deref();
-    let can_work = |format: &String| format != "image" || !public_url.is_some_and(images::has_path);
-
     let mut packages = config.packages.clone();
-    let implied = upstream::public_formats(config).filter(can_work);
-    packages.formats.extend(implied);
+    packages.formats.extend(upstream::public_formats(config));
     packages
 }
 
@@ -131,13 +126,6 @@ mod tests {
     fn an_upstream_enables_its_format() {
         let config = toml::from_str("[upstream.a]\nformat = \"npm\"\n[upstream.b]").unwrap();
         assert_eq!(with_upstreams(&config).formats, ["npm"]);
-    }
-
-    #[test]
-    fn an_upstream_enables_no_images_below_a_path() {
-        let text = "http.public_url = \"https://example.org/a\"\nupstream.hub.format = \"image\"";
-        let config = toml::from_str(text).unwrap();
-        assert!(with_upstreams(&config).formats.is_empty());
     }
 
     #[test]
