@@ -1,5 +1,4 @@
-//! Counts the downloads from each mirror, and how many of them needed the upstream. In a record, a mirror looks like a package with two versions,
-//! so nodes of older releases keep its line:
+//! Counts the downloads from each mirror, and how many of them needed the upstream. In a record, a mirror looks like a package with two versions:
 //!
 //! ```text
 //! upstream:npm cached=950/0 fetched=50/0

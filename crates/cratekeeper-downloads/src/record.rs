@@ -23,7 +23,7 @@ use super::large;
 
 /// Maximum size of the numbers of a day before their compression. This is enough for 1.2 million versions, or for 380,000 manifests of images.
 const DAY_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// The same for a total, and for what release 0.3.0 reads of a day.
+/// The same for a total.
 pub(super) const RECORD_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Maximum size of the lines with accounts in a record. This is enough for 35,000 of them. If there is no space for another one, its downloads only
 /// count for the package.
@@ -319,26 +319,14 @@ impl Content {
 
     /// Returns the record as it is stored.
     pub(super) fn pack(&self) -> io::Result<Bytes> {
-        let whole = self.pack_with(&self.counts)?;
-        if self.counts.bytes <= RECORD_BYTES_MAX {
-            return Ok(whole);
-        }
-        let mut shortened = Counts::default();
-        for (package, version, count) in self.counts.iter() {
-            shortened.add_within(RECORD_BYTES_MAX, package, version, count);
-        }
-        large::join(&whole, &self.pack_with(&shortened)?)
-    }
-
-    fn pack_with(&self, counts: &Counts) -> io::Result<Bytes> {
         let mut text = self.day.to_string();
         for (node, at_ms) in &self.shared {
             write!(text, " {node}={at_ms}").map_err(io::Error::other)?;
         }
-        if counts.lacks_some {
+        if self.counts.lacks_some {
             write!(text, " {INCOMPLETE}").map_err(io::Error::other)?;
         }
-        counts.write(&mut text).map_err(io::Error::other)?;
+        self.counts.write(&mut text).map_err(io::Error::other)?;
         pack(&text)
     }
 
@@ -510,7 +498,7 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_day_is_complete_but_not_for_the_previous_release() {
+    fn a_busy_day_is_complete_in_both_stored_forms() {
         let mut content = Content::new(DAY, false);
         content.shared.insert(1, 7);
         for number in 0..120_000 {
@@ -524,12 +512,11 @@ mod tests {
         assert_eq!(packed.find("image:a/b").len(), 120_000);
         assert_eq!(Content::unpack(&record[..100]), None);
 
-        // This is how 0.3.0 unpacks a record.
-        let text = zstd::bulk::decompress(&record, 2 * RECORD_BYTES_MAX).unwrap();
-        let older = Content::unpack(&pack(str::from_utf8(&text).unwrap()).unwrap()).unwrap();
-        assert!(older.counts.lacks_some && older.counts.bytes <= RECORD_BYTES_MAX);
-        assert!(older.counts.of("image:a/b").len() > 45_000);
-        assert_eq!(older.shared, content.shared);
+        // Release 0.7.0 puts the record into a skippable frame.
+        let size = u32::try_from(record.len()).unwrap().to_le_bytes();
+        let shortened = Content::new(DAY, true).pack().unwrap();
+        let parts: [&[u8]; 4] = [b"\x50\x2a\x4d\x18", &size, &record, &shortened];
+        assert_eq!(Content::unpack(&parts.concat()), Some(content));
     }
 
     #[test]

@@ -2,12 +2,12 @@
 
 use std::fmt::Write;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use cratekeeper_tests::{
-    Cli, Cluster, FORMATS, MANAGED_FORMATS, NpmPackage, Outcome, Setup, kit_address, objects_in,
-    older_release, prerelease, sample_id, small_image, wait_until,
+    Cli, Cluster, FORMATS, NpmPackage, Outcome, Setup, kit_address, objects_in, prerelease,
+    sample_id, small_image, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -29,24 +29,12 @@ struct Registry {
 
 impl Registry {
     async fn start(nodes: usize) -> Registry {
-        Registry::start_with(Setup::nodes(nodes), None).await
+        Registry::start_with(Setup::nodes(nodes)).await
     }
 
-    /// Returns `None` without that release.
-    async fn of_release_0_3_0(nodes: usize) -> Option<Registry> {
-        Some(Registry::start_with(Setup::nodes(nodes), Some(&older_release("0.3.0")?)).await)
-    }
-
-    async fn start_with(nodes: Setup, binary: Option<&Path>) -> Registry {
-        let known: &[&str] = if binary.is_some() { &MANAGED_FORMATS } else { &FORMATS };
-        let formats = [known, &["image"]].concat();
-        let setup = nodes.set("packages.formats", formats);
-        let starting = setup.with_clocks().start_with(|cluster| {
-            for node in &mut cluster.nodes {
-                node.use_binary(binary);
-            }
-        });
-        let cluster = starting.await;
+    async fn start_with(nodes: Setup) -> Registry {
+        let formats = [&FORMATS[..], &["image"]].concat();
+        let cluster = nodes.set("packages.formats", formats).with_clocks().start().await;
         let image = cluster.admin().image("platform/api");
         for (tag, content) in [("v1", 10), ("v2", 20)] {
             image.push(tag, &small_image(content)).await;
@@ -266,7 +254,7 @@ async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_trusts_only_the_days_after_an_upgrade() {
     let setup = Setup::nodes(1).set("cluster.feature_level_max", 12);
-    let mut registry = Registry::start_with(setup, None).await;
+    let mut registry = Registry::start_with(setup).await;
     let (admin, kit) = (registry.cluster.admin(), sample_id("maven", "kit"));
     admin.must_publish(&kit, "1-SNAPSHOT").await;
     registry.assert_fails("maven:* --keep 0", NEEDS_LEVEL).await;
@@ -420,16 +408,7 @@ async fn there_is_no_plan_while_dependencies_cannot_be_read() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn of_an_older_registry_nothing_is_pruned() {
-    let Some(registry) = Registry::of_release_0_3_0(1).await else {
-        return;
-    };
-    registry.assert_fails("image:* --keep 0", "older than 0.7.0").await;
-    assert_eq!(registry.tags().await, ["v1", "v2"]);
-}
-
-/// Returns a registry that has pruned its images after a day with 60,000 pulled manifests.
-async fn pruned_after_a_busy_day() -> Registry {
+async fn a_busy_day_loses_no_pull_and_does_not_stop_prune() {
     let mut registry = Registry::start(1).await;
     let mut lines = format!("\nanvils 1.0.0=1/0\n{IMAGE} {}=7/0", small_image(10).digest());
     lines.push_str("\nimage:zoo");
@@ -438,31 +417,5 @@ async fn pruned_after_a_busy_day() -> Registry {
     }
     registry.days_later(&lines).await;
     registry.prune(OLD_IMAGES).await;
-    registry
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_busy_day_loses_no_pull_and_does_not_stop_prune() {
-    let registry = pruned_after_a_busy_day().await;
     assert_eq!(registry.tags().await, ["v1"]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn release_0_3_0_knows_that_a_busy_day_is_incomplete() {
-    let registry = pruned_after_a_busy_day().await;
-
-    // The node has written this record again. Release 0.3.0 reads a part of it, and knows that the rest is missing.
-    let record = fs::read(registry.record_of(LATER.date())).expect("the record");
-    let Some(mut older) = Registry::of_release_0_3_0(1).await else {
-        return;
-    };
-    older.pass_days("");
-    fs::write(older.record_of(LATER.date()), record).expect("it is writable");
-    older.start_again().await;
-    wait_until("it reads the record", async || {
-        older.package(0, IMAGE).await["downloads"]["days"][0]["downloads"] == 7
-    })
-    .await;
-    let package = older.package(0, IMAGE).await;
-    assert_eq!(package["downloads"]["complete_since"], Value::Null);
 }

@@ -135,8 +135,6 @@ struct Registry {
     restores: usize,
     /// By folder.
     records: BTreeMap<u8, String>,
-    /// The record of release 0.3.0.
-    inherited: String,
     progress: Vec<u8>,
     deleted: usize,
 }
@@ -156,7 +154,6 @@ impl Registry {
             backups: Vec::new(),
             restores: 0,
             records: BTreeMap::new(),
-            inherited: String::new(),
             progress: Vec::new(),
             deleted: 0,
         };
@@ -337,7 +334,7 @@ impl Registry {
         let mut objects: Vec<ObjectId> = self.store.iter().copied().collect();
         objects.retain(|object| (progress.next_folder..=last_folder).contains(&folder_of(object)));
         objects.sort_by_key(folder_of);
-        let (names, inherited) = (self.names(), Record::of(&history, &self.inherited));
+        let names = self.names();
         let mut due = Vec::new();
         for folder in objects.chunk_by(|one, other| folder_of(one) == folder_of(other)) {
             if self.random.u8(..) == 0 {
@@ -345,25 +342,13 @@ impl Registry {
                 return;
             }
             let text = self.records.entry(folder_of(&folder[0])).or_default();
-            let next = Record::of(&history, text).next(folder, &names, &inherited);
+            let next = Record::of(&history, text).next(folder, &names);
             *text = next.encode();
             due.extend(self.due(next));
         }
         self.delete(due);
-        if last_folder == u8::MAX {
-            self.inherited.clear();
-        }
         let next = progress.after(last_folder.checked_add(1), false, self.now_ms);
         self.progress = serde_json::to_vec(&next).expect("it is JSON");
-    }
-
-    /// A node of release 0.3.0 leads for a while. It has one record for all folders.
-    fn sweep_as_older_release(&mut self) {
-        let objects: Vec<ObjectId> = self.store.iter().copied().collect();
-        let last = Record::of(&self.restores.to_string(), &self.inherited);
-        let next = last.next(&objects, &self.names(), &Record::default());
-        self.inherited = next.encode();
-        self.delete(self.due(next));
     }
 
     fn names(&mut self) -> Names {
@@ -417,7 +402,7 @@ impl Registry {
             0 | 1 => self.clean(),
             2..5 => self.sweep(),
             5 => self.back_up_or_restore(),
-            6 if self.random.bool() => self.sweep_as_older_release(),
+            6 if self.random.bool() => self.sweep(),
             _ => self.push_or_remove(),
         }
     }

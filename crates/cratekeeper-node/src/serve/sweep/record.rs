@@ -85,11 +85,10 @@ impl Record {
         record.unwrap_or_else(|| Record { history: history.to_owned(), ..Record::default() })
     }
 
-    /// Returns the record of a sweep that has found `objects`, and has read `names` afterwards. What `inherited` has found counts, too.
-    pub(super) fn next(&self, objects: &[ObjectId], names: &Names, inherited: &Record) -> Record {
+    /// Returns the record of a sweep that has found `objects`, and has read `names` afterwards.
+    pub(super) fn next(&self, objects: &[ObjectId], names: &Names) -> Record {
         let first_ms = |object: &ObjectId| {
-            let known = [self, inherited].map(|record| record.unnamed.get(object).copied());
-            known.into_iter().flatten().fold(names.now_ms, u64::min)
+            self.unnamed.get(object).map_or(names.now_ms, |known_ms| names.now_ms.min(*known_ms))
         };
         let mut unnamed: Vec<(ObjectId, u64)> = (objects.iter())
             .filter(|object| names.lack_forever(object))
@@ -142,7 +141,7 @@ mod tests {
 
     fn swept(last: &Record, objects: &[ObjectId], named: &[ObjectId], now_ms: u64) -> Record {
         let names = Names::new(named.to_vec(), now_ms, now_ms);
-        last.next(objects, &names, &Record::default())
+        last.next(objects, &names)
     }
 
     #[test]

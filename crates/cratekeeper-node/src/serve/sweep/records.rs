@@ -9,15 +9,11 @@ use futures::{StreamExt, TryStreamExt};
 
 use super::record::{Names, Record};
 
-/// Name of the one record that release 0.3.0 keeps for all folders. It counts objects by the same rules, so each release can ignore the sweeps
-/// of the other, and its times are valid here.
-const INHERITED: &str = "unnamed";
 const CONCURRENT_RECORDS_MAX: usize = 8;
 
 pub(super) struct Records {
     record_store: RecordStore,
     history: String,
-    inherited: (Record, Option<Stamp>),
 }
 
 /// What some folders contain.
@@ -30,12 +26,8 @@ pub(super) struct FolderScan {
 }
 
 impl Records {
-    pub(super) async fn open(record_store: RecordStore, history: &str) -> anyhow::Result<Records> {
-        Ok(Records {
-            inherited: read(&record_store, INHERITED, history).await?,
-            history: history.to_owned(),
-            record_store,
-        })
+    pub(super) fn new(record_store: RecordStore, history: &str) -> Records {
+        Records { record_store, history: history.to_owned() }
     }
 
     /// Records which of these objects have no name. They must be complete folders, in order.
@@ -64,7 +56,7 @@ impl Records {
         let folder = objects.first().map_or(0, folder_of);
         let name = format!("unnamed-{folder:02x}");
         let (last, stamp) = read(&self.record_store, &name, &self.history).await?;
-        let next = last.next(objects, names, &self.inherited.0);
+        let next = last.next(objects, names);
         if next.unnamed != last.unnamed {
             self.write(&name, &next, stamp.as_ref()).await?;
         }
@@ -75,16 +67,6 @@ impl Records {
             );
         }
         Ok(next)
-    }
-
-    /// Empties the record of release 0.3.0. Call this after the last folder, when all its objects are in the other records.
-    pub(super) async fn clear_inherited(&self) -> anyhow::Result<()> {
-        let (inherited, stamp) = &self.inherited;
-        if inherited.unnamed.is_empty() {
-            return Ok(());
-        }
-        let empty = Record::of(&self.history, "");
-        self.write(INHERITED, &empty, stamp.as_ref()).await
     }
 
     /// Fails if another node has swept in the meantime.
@@ -136,10 +118,7 @@ mod tests {
     /// Returns the objects that are due.
     async fn sweep(root: &Path, objects: &[ObjectId], names: Names) -> Vec<ObjectId> {
         let record_store = RecordStore::directory(root.to_owned());
-        let records = Records::open(record_store, HISTORY).await.unwrap();
-        let found = records.update(objects, names, WEEK).await.unwrap();
-        records.clear_inherited().await.unwrap();
-        found.due
+        Records::new(record_store, HISTORY).update(objects, names, WEEK).await.unwrap().due
     }
 
     #[tokio::test]
@@ -159,16 +138,14 @@ mod tests {
         let first = stored("unnamed-01");
         assert!(first.is_some() && stored("unnamed-00").is_none());
         sweep(root, &objects, names_on(11, &objects[..1])).await;
-        assert_eq!((stored("unnamed-01"), stored(INHERITED)), (first, None));
+        assert_eq!(stored("unnamed-01"), first);
     }
 
     #[tokio::test]
-    async fn the_times_of_an_older_release_count_until_an_object_has_a_name() {
+    async fn an_object_waits_again_after_it_has_had_a_name() {
         let directory = tempfile::tempdir().unwrap();
         let (root, objects) = (directory.path(), objects(2, 1));
-        let empty = Record::of(HISTORY, "");
-        let inherited = empty.next(&objects, &names_on(10, &[]), &empty);
-        std::fs::write(root.join(INHERITED), inherited.encode()).unwrap();
+        assert_eq!(sweep(root, &objects, names_on(10, &[])).await, []);
         assert_eq!(sweep(root, &objects, names_on(16, &objects[..1])).await, []);
         assert_eq!(sweep(root, &objects, names_on(17, &[])).await, objects[1..]);
         assert_eq!(sweep(root, &objects, names_on(18, &objects[1..])).await, []);

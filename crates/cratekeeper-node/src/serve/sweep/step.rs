@@ -71,7 +71,7 @@ async fn sweep(
     folders: &Folders,
     began_ms: u64,
 ) -> anyhow::Result<Swept> {
-    let records = Records::open(app.store.sweep_records(), &here.history).await?;
+    let records = Records::new(app.store.sweep_records(), &here.history);
     // The names are read after the listing, because an object exists before it gets one.
     let mut named = Box::pin(changing::named_objects(&app.store)).await?;
     named.extend(named_objects(&app.cluster).await?);
@@ -83,7 +83,6 @@ async fn sweep(
     let deleted = delete(&app.cluster, &app.store, here, found.due).await?;
     let mut failure = deleted.failure;
     if folders.next.is_none() {
-        records.clear_inherited().await?;
         failure = failure.or(app.store.end_old_uploads(UPLOAD_AGE).await.err());
     }
     tracing::info!(
