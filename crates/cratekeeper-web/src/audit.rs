@@ -199,7 +199,7 @@ pub(super) fn in_parts<T>(
     address: &str,
     render: impl Fn(&[T], Neighbors) -> String,
 ) -> String {
-    let skip = skipped_rows(&visit.uri, "page", ROWS_MAX).min(all.len().saturating_sub(1));
+    let skip = skipped_rows(&visit.uri).min(all.len().saturating_sub(1));
     page_that_fits(ROWS_MAX.min(all.len() - skip), |count| {
         let neighbors = first_and_next(address, skip..skip + count, all.len());
         render(&all[skip..skip + count], neighbors)

@@ -110,7 +110,7 @@ pub fn routes() -> Router<Arc<PageState>> {
 fn admin_routes() -> Router<Arc<PageState>> {
     Router::new()
         .route("/admin/cluster", get(admin::cluster::cluster))
-        .route("/admin/problems", get(problems::show).post(storage::problems::restore))
+        .route("/admin/problems", get(problems::show))
         .route("/admin/history", get(admin::history::history))
         .route("/admin/history.jsonl", get(admin::history::download))
         .route("/admin/accounts", get(admin::accounts::list).post(admin::accounts::invite))

@@ -68,11 +68,9 @@ pub(super) fn page_that_fits(mut rows: usize, mut render: impl FnMut(usize) -> S
     }
 }
 
-/// Returns how many rows precede the part that `uri` selects. Older addresses have the number of a part in the parameter `key`.
-pub(super) fn skipped_rows(uri: &Uri, key: &str, rows_max: usize) -> usize {
-    let number = |key: &str| parameter(uri.query(), key)?.parse::<usize>().ok();
-    let of_part = || Some(number(key)?.saturating_sub(1).saturating_mul(rows_max));
-    number("skip").or_else(of_part).unwrap_or(0)
+/// Returns how many rows precede the part that `uri` selects.
+pub(super) fn skipped_rows(uri: &Uri) -> usize {
+    parameter(uri.query(), "skip").and_then(|it| it.parse().ok()).unwrap_or(0)
 }
 
 /// Links the rows in `shown` to the first part and to the next one. `address` ends with `?` or `&`.
@@ -90,8 +88,8 @@ mod tests {
 
     #[test]
     fn rows_that_do_not_fit_begin_the_next_part() {
-        let skipped = |address| skipped_rows(&Uri::from_static(address), "page", 50);
-        assert_eq!(["/a", "/a?page=3", "/a?skip=7"].map(skipped), [0, 100, 7]);
+        let skipped = |address| skipped_rows(&Uri::from_static(address));
+        assert_eq!(["/a", "/a?skip=x", "/a?skip=7"].map(skipped), [0, 0, 7]);
         let bytes = |row| page_that_fits(9, |rows| "x".repeat(rows * row)).len();
         assert_eq!([10, 5_000, 40_000].map(bytes), [90, 30_000, 40_000]);
         let next = |shown| first_and_next("/a?", shown, 9).after;

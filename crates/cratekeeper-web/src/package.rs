@@ -77,7 +77,7 @@ async fn of_image(visit: &Visit, image: ImageName, tab: &str) -> Result<String, 
             let may_restore = open.may_restore(visit);
             history::page(visit, open.head, may_restore).await
         }
-        "storage" | "clean-up" => storage::page(visit, open, RefusedForm::default()).await,
+        "storage" => storage::page(visit, open, RefusedForm::default()).await,
         _ => tags::overview(visit, open, image).await,
     }
 }

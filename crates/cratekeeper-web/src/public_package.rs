@@ -64,9 +64,7 @@ async fn page(visit: &Visit, upstream: &str, name: &str) -> Result<String, ApiEr
     };
     let head = listing.head();
 
-    // Earlier releases linked to the versions with `?page=1`.
-    let paged = visit.parameter("page").map(|_| "versions".to_owned());
-    let tab = match (visit.parameter("tab").or(paged).as_deref(), &listing.id) {
+    let tab = match (visit.parameter("tab").as_deref(), &listing.id) {
         (Some("versions"), _) => {
             let (rows, neighbors) = part(visit, &listing, "versions", |_| true);
             MirroredTab::Versions { rows, neighbors }

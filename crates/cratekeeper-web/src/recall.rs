@@ -103,9 +103,7 @@ async fn page(visit: &Visit, question: &Question) -> Result<String, ApiError> {
     let wanted = visit.parameter("show");
     let only = RecallPart::ALL.into_iter().find(|it| wanted.as_deref() == Some(it.word()));
     let (skipped, rows_max) = match only {
-        Some(part) => {
-            (skipped_rows(&visit.uri, "page", PAGE_ROWS_MAX).min(answer.count(part)), PAGE_ROWS_MAX)
-        }
+        Some(part) => (skipped_rows(&visit.uri).min(answer.count(part)), PAGE_ROWS_MAX),
         None => (0, FIRST_ROWS_MAX),
     };
     Ok(page_that_fits(rows_max, |rows| {
@@ -143,7 +141,7 @@ async fn start(visit: &Visit) -> Result<String, ApiError> {
             || (mirrors.of(CRATES_IO).is_some() && !mirrors.osv.has_list(Format::Crate));
     let spots = spots.ok().and_then(Result::ok);
     let total = spots.as_ref().map_or(0, Vec::len);
-    let skipped = skipped_rows(&visit.uri, "page", PAGE_ROWS_MAX).min(total.saturating_sub(1));
+    let skipped = skipped_rows(&visit.uri).min(total.saturating_sub(1));
     Ok(page_that_fits(PAGE_ROWS_MAX, |rows| {
         let shown = skipped..total.min(skipped + rows);
         let page = RecallStartPage {

@@ -55,7 +55,7 @@ pub(super) async fn page(
     let permitted = visitor.account.permits(grant, Scope::ChangeOwners, Some(&id));
 
     let (access, total) = (visit.app.cluster.access(), all_owners.len());
-    let skip = skipped_rows(&visit.uri, "page", OWNERS_PER_PAGE).min(total.saturating_sub(1));
+    let skip = skipped_rows(&visit.uri).min(total.saturating_sub(1));
     let shown = all_owners.iter().skip(skip).take(OWNERS_PER_PAGE);
     let owners = rows(&visit.app, &access, shown.cloned().collect())?;
     let removed = visit.done().strip_prefix(REMOVED_OWNER);

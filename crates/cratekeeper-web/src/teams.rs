@@ -39,7 +39,7 @@ async fn page(visit: &Visit, address: &str, refused: RefusedForm) -> Result<Stri
     };
     // The parameter `page` is that of the packages.
     let total = team.members.len();
-    let skip = skipped_rows(&visit.uri, "members", MEMBERS_PER_PAGE).min(total.saturating_sub(1));
+    let skip = skipped_rows(&visit.uri).min(total.saturating_sub(1));
     let members = members(visit, team, skip)?;
     let removed = Login::parse(visit.done()).ok();
     let removed_member = removed.filter(|login| !team.members.contains_key(login));

@@ -86,7 +86,7 @@ fn assert_contents(page: &str, content: &ImageContent) {
 async fn clean_up(image: &Image, alice: &Visitor, bob: &Visitor) {
     let (old, new) = (small_image(1), small_image(2));
     image.push("latest", &new).await;
-    let page = format!("{PAGE}?tab=clean-up");
+    let page = format!("{PAGE}?tab=storage");
     let shown = alice.get(&page).await.expect_ok(&page).text();
     let tags = shown.split("name=\"digest\" value=\"").skip(1);
     let digests: Vec<&str> = tags.filter_map(|it| it.split('"').next()).collect();
@@ -95,12 +95,12 @@ async fn clean_up(image: &Image, alice: &Visitor, bob: &Visitor) {
     let form_on = |page: &str| {
         let seen = page.split("name=\"seen\" value=\"").nth(1);
         let seen = seen.and_then(|it| it.split('"').next()).expect("a time");
-        [("digest", digest.clone()), ("seen", seen.to_owned())]
+        [("change", "remove".to_owned()), ("digest", digest.clone()), ("seen", seen.to_owned())]
     };
     let form = form_on(&shown);
     let form = form.each_ref().map(|(name, value)| (*name, value.as_str()));
     bob.submit(&page, &form).await.expect_status(403);
-    alice.submit(&page, &[]).await.expect_status(400);
+    alice.submit(&page, &[("change", "remove")]).await.expect_status(400);
     // A tag that the page did not show can be a release.
     image.push("stable", &old).await;
     alice.submit(&page, &form).await.expect_status(409);

@@ -143,7 +143,7 @@ async fn an_update_of_a_mirrored_crate_can_be_read_before_it_is_used() {
     let krate = "/upstream/crates-io/rockets";
     let changes = format!("{krate}/diff/1.0.0...1.1.0");
     let link = format!("href=\"{changes}\"");
-    for page in [krate.to_owned(), format!("{krate}?page=1")] {
+    for page in [krate.to_owned(), format!("{krate}?tab=versions")] {
         let shown = visitor.get(&page).await.expect_ok(&page).text();
         assert!(shown.contains(&link), "{page}: {shown}");
     }

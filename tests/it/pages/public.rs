@@ -203,7 +203,7 @@ async fn long_lists_stay_small(cluster: &Cluster, crates: &Upstream, npm: &NpmUp
         for upstream in ["crates-io", "npm"] {
             let page = format!("/upstream/{upstream}/{name}");
             shows(&visitor, &page, &["All 30 versions"]).await;
-            shows(&visitor, &format!("{page}?page=1"), &["Older versions"]).await;
+            shows(&visitor, &format!("{page}?tab=versions"), &["Older versions"]).await;
         }
     }
 }

@@ -73,7 +73,7 @@ const PUBLIC: &[(&str, &str)] = &[
     ("sign-in", "/login?next=/crates/anvils"),
     ("mirrors", "/mirrors"),
     ("mirrored", ROCKETS),
-    ("mirrored-versions", "/upstream/crates-io/rockets?page=1"),
+    ("mirrored-versions", "/upstream/crates-io/rockets?tab=versions"),
     ("mirrored-blocked", "/upstream/crates-io/rockets?version=1.0.0"),
     ("mirrored-changes", "/upstream/crates-io/rockets/diff/1.1.0...1.2.0"),
     ("search-mirrored", "/search?q=rockets"),

@@ -205,9 +205,9 @@ async fn losing_a_tag_is_a_use_and_ends_no_keep() {
     calendar.cluster.cli(&["package", "remove", IMAGE, "canary"]).ok().await;
     alice.put_json(next, &json!("2.0.0-rc.3")).await.expect_ok(next);
     restore(&alice, NPM, "2.0.0-rc.0").await.expect_ok("a restore before the mark");
-    let admin = calendar.cluster.visitor();
-    let form = [("package", NPM), ("release", "2.0.0-beta.1")];
-    assert_eq!(admin.submit("/admin/problems", &form).await.status, 303, "the form of 0.5.0");
+    restore(&calendar.cluster.admin(), NPM, "2.0.0-beta.1")
+        .await
+        .expect_ok("a restore after the mark");
     calendar.delete_after(1).await;
     assert_eq!(
         calendar.versions(IMAGE).await,

@@ -62,7 +62,7 @@ impl OpenAccount {
         } else {
             Vec::new()
         };
-        let skip = skipped_rows(&visit.uri, "page", PACKAGES_PER_PAGE).min(SEARCH_RESULTS_MAX);
+        let skip = skipped_rows(&visit.uri).min(SEARCH_RESULTS_MAX);
         let (owner, packages, total) = match visit.parameter("crate") {
             Some(id) => {
                 let found =

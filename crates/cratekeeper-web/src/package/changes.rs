@@ -34,7 +34,7 @@ impl OpenPackage {
 pub(crate) async fn change(visit: Visit, Path(id): Path<String>, body: Body) -> Response {
     match visit.parameter("tab").as_deref() {
         Some("settings") => settings::change(visit, Path(id), body).await,
-        Some("storage" | "clean-up") => storage::change(visit, id, body).await,
+        Some("storage") => storage::change(visit, id, body).await,
         Some("vulnerabilities") => audit::of_package(&visit, &id, Some(body)).await,
         _ => visit.respond(change_content(&visit, &id, body).await),
     }

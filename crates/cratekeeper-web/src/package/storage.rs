@@ -150,8 +150,7 @@ async fn execute(visit: &Visit, address: &str, form: Form) -> Result<Response, A
             keep(app, caller, &id, release, reason).await?;
             format!("{change} {release}")
         }
-        // The form of release 0.5.0 has no name.
-        ("remove" | "", Some(image)) => {
+        ("remove", Some(image)) => {
             format!("remove {}", Box::pin(clean_up::remove(visit, &image, &form)).await?)
         }
         _ => return Err(unknown_change()),

@@ -1,19 +1,14 @@
-//! What `/admin/problems` says about retention and quotas, and the form that it accepts.
+//! What `/admin/problems` says about retention and quotas.
 
 use std::cmp::Reverse;
 
-use axum::body::Body;
-use axum::response::Response;
-use cratekeeper_domain::{PackageId, QuotaLevel};
-use cratekeeper_http::api::package::retention;
+use cratekeeper_domain::QuotaLevel;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::StorageProblems;
 use cratekeeper_services::storage::retention::{forecast, obstacles};
 use futures::future::BoxFuture;
 
 use super::{has_rules, quota_use, watched_teams};
-use crate::admin::administrators_form;
-use crate::form::same_page;
 use crate::visit::Visit;
 
 /// Only for administrators.
@@ -38,15 +33,4 @@ pub(crate) fn find(visit: &Visit) -> BoxFuture<'_, Result<StorageProblems, ApiEr
         });
         reading.await
     })
-}
-
-/// Restores a release. Only the pages of 0.5.0 have this form, but released routes keep working.
-pub(crate) async fn restore(visit: Visit, body: Body) -> Response {
-    let restoring = async {
-        let form = administrators_form(&visit, body).await?;
-        let id = PackageId::parse(form.text("package"))?;
-        retention::restore(&visit.app, visit.caller()?, &id, form.text("release")).await?;
-        same_page(&visit)
-    };
-    visit.respond(restoring.await)
 }
