@@ -106,13 +106,8 @@ fn the_index_lists_every_page() {
     for page in pages() {
         let name = page.path.trim_start_matches("docs/");
         let is_listed = name == "README.md" || index.contains(&format!("]({name})"));
-        assert!(is_listed || is_pointer(&page.path), "add {name} to docs/README.md");
+        assert!(is_listed, "add {name} to docs/README.md");
     }
-}
-
-/// Whether a page only leads to another. Such pages remain at paths that released programs print.
-fn is_pointer(page: &str) -> bool {
-    read(&workspace().join(page)).starts_with("# Moved\n")
 }
 
 #[test]
@@ -169,8 +164,6 @@ fn every_page_that_code_scripts_and_charts_name_exists() {
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         for link in named_pages(code) {
             assert!(leads_somewhere(&root, link), "{file}: {link} does not exist");
-            let page = link.split('#').next().unwrap_or_default();
-            assert!(!is_pointer(page), "{file}: {page} has moved");
             named += 1;
         }
     }
