@@ -150,7 +150,7 @@ async fn publish_core_by_a_job(cluster: &Cluster, gitlab: &IdentityProvider) {
     let first = Package::new("anvil-core", "0.1.0");
     cluster.admin().publish(&first).await.expect_ok("a crate");
     let pipeline = ["trust", "gitlab", "acme/anvils", "--protected"];
-    let rest = ["--file", ".gitlab-ci.yml", "--crate", "anvil-*"];
+    let rest = ["--file", ".gitlab-ci.yml", "--package", "anvil-*"];
     cluster.cli(&[&pipeline[..], &rest].concat()).ok().await;
     let token = gitlab.job_token(gitlab_job(gitlab, "acme/anvils"), &cluster.public_url);
     let job = cluster.admin().with_token(&token);

@@ -17,10 +17,8 @@ pub struct Position {
     /// Chain hash at this sequence number, in hex.
     pub chain: String,
     pub at: PositionAt,
-    /// Where the registry keeps its packages. Releases before 0.4 do not say that.
-    #[serde(default)]
-    #[schema(required = true, value_type = PackagesAt)]
-    pub packages: Option<PackagesAt>,
+    /// Where the registry keeps its packages.
+    pub packages: PackagesAt,
 }
 
 /// Where the registry keeps its packages.

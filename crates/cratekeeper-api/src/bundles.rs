@@ -18,8 +18,7 @@ pub struct ExportablePackage {
     pub name: String,
     /// Sequence number of its newest event, or 0.
     pub sequence: u64,
-    /// Sequence number of its first event, or 0. Older releases omit it.
-    #[serde(default)]
+    /// Sequence number of its first event, or 0.
     pub first_sequence: u64,
 }
 

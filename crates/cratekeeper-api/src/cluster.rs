@@ -12,8 +12,6 @@ pub struct ClusterStatus {
     #[schema(value_type = String, required = true)]
     pub health: Option<String>,
     /// What this means, and what to do.
-    #[serde(default)]
-    #[schema(required = true)]
     pub findings: Vec<String>,
     /// ID of the cluster, chosen when it was created.
     pub cluster: String,
@@ -46,7 +44,7 @@ pub struct ClusterStatus {
     pub members: Vec<Member>,
     /// Null if this node has no automatic backups.
     pub backup: Option<LastBackup>,
-    /// Missing before release 0.7.
+    /// What a loss would cost now.
     pub at_risk: Option<DataAtRisk>,
 }
 

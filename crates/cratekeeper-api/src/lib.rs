@@ -1,7 +1,7 @@
 //! The JSON of the registry's API: bodies and answers, shared by the handlers, the command line and the tests. All types that
 //! `docs/openapi.json` describes are here.
 //!
-//! The command line also reads answers of other releases. Fields that release 0.2.0 does not send are therefore optional, or have a default.
+//! The command line also reads answers of other releases. Fields that the previous release does not promise are therefore optional, or have a default.
 //! A field with one of several names is a `String`, because a later release may add names. `#[schema(value_type = …)]` can list them in the
 //! OpenAPI document.
 

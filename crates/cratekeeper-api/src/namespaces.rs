@@ -44,12 +44,8 @@ pub struct ClaimedNamespace {
     /// Number of packages that do not have the team yet. To add it to them, repeat the call.
     pub remaining: usize,
     /// Only for a dry run: up to 200 public packages that builds have used, and would no longer get.
-    #[serde(default)]
-    #[schema(required = true)]
     pub public_packages: Vec<UsedPublicPackage>,
     /// Number of such packages that are not listed.
-    #[serde(default)]
-    #[schema(required = true)]
     pub other_public_packages: usize,
     /// Mirrored crates in the namespace, such as `crates-io/acme-log`, that stay available because builds have used them.
     #[serde(default)]

@@ -251,7 +251,7 @@ pub struct LastDownloads {
 pub struct MissingNode {
     /// ID of the node.
     pub node: u64,
-    /// True if its release is older than 0.4.0. It then shares its downloads only once a minute.
+    /// Always false. The CLI of 0.7.0 requires this field.
     pub has_older_release: bool,
     /// Its downloads up to this time are included anyway. Null if there is no such time.
     #[schema(value_type = Option<String>, format = DateTime)]

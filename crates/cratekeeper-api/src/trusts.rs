@@ -77,8 +77,6 @@ pub struct NewTrust {
 pub struct CreatedTrust {
     pub id: String,
     /// Account as which the jobs act.
-    #[serde(default)]
-    #[schema(required = true)]
     pub login: String,
     /// What the OIDC tokens of the jobs must contain.
     #[serde(default)]
@@ -87,12 +85,8 @@ pub struct CreatedTrust {
     /// Crates that the account owns now, because the caller owns them, too.
     pub owned_crates: BTreeSet<String>,
     /// Names in `crates` that no crate has yet.
-    #[serde(default)]
-    #[schema(required = true)]
     pub unknown_crates: BTreeSet<String>,
     /// Patterns that the pipeline had before, and that `crates` does not contain.
-    #[serde(default)]
-    #[schema(required = true)]
     pub other_crates: BTreeSet<String>,
 }
 

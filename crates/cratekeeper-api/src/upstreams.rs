@@ -91,17 +91,11 @@ pub struct MirroredVersion {
     #[schema(value_type = Option<String>, format = DateTime)]
     pub until: Option<Timestamp>,
     /// Names of the rules that hide or deny the version, and that no `allow` rule overrides. An exception must name all of them.
-    #[serde(default)]
-    #[schema(required = true)]
     pub refused_by: Vec<String>,
     /// True if an advisory calls the version malware.
-    #[serde(default)]
-    #[schema(required = true)]
     pub malicious: bool,
     /// Versions that this one needs, and that rules refuse. New builds then avoid this one, too. Empty if your token has neither the scope
     /// `policy` nor `admin`.
-    #[serde(default)]
-    #[schema(required = true)]
     pub refused_parts: Vec<RefusedPart>,
     /// Names of all rules that match the version, including exceptions and rules that only watch.
     pub matching_rules: Vec<String>,

@@ -47,7 +47,7 @@ impl BackupApi {
                 chain: hash(&position.chain)?,
             },
             chain_there: position.at.chain.as_deref().map(hash).transpose()?,
-            packages: position.packages,
+            packages: Some(position.packages),
         })
     }
 
@@ -104,10 +104,11 @@ impl BackupApi {
         if_found(self.0.get(&["backup", "packages", id]).retry(RETRY).stream().await)
     }
 
-    /// Returns the next metadata files after this name. Releases before 0.5 list none.
+    /// Returns the next metadata files after this name.
     pub async fn metadata_files(&self, after: &str) -> anyhow::Result<Vec<MetadataFile>> {
-        let page = self.0.get(&["backup", "metadata"]).query("after", after).json().await;
-        Ok(if_found(page)?.map_or_else(Vec::new, |page: MetadataPage| page.files))
+        let page: MetadataPage =
+            self.0.get(&["backup", "metadata"]).query("after", after).json().await?;
+        Ok(page.files)
     }
 
     /// Returns the content of one of them, or `None` if the node does not have it.

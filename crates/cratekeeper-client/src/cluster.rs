@@ -45,7 +45,6 @@ pub(super) async fn run(command: ClusterCommand, api: &Api, output: Output) -> a
                 show(&status);
                 health = status.health;
             })?;
-            // Scripts find the same in the JSON, which older releases returned with success, too.
             if health.as_deref() == Some("no majority") {
                 return Err(NoMajority.into());
             }
@@ -192,7 +191,7 @@ fn show(status: &ClusterStatus) {
     ));
     line(format!("features  level {}", status.feature_level));
     line(format!("packages  {}", status.object_store));
-    // Newer registries name it among the findings.
+    // The findings may already name it.
     if let Some(problem) = &status.object_store_problem
         && !status.findings.iter().any(|finding| finding.contains(problem.as_str()))
     {

@@ -15,14 +15,13 @@ use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use cratekeeper_api::IndexConfig;
 use cratekeeper_base::CaCertificates;
-use cratekeeper_domain::Feature;
 use reqwest::Method;
 
 use self::sources::{Access, Address};
+use crate::Global;
 use crate::client::Api;
 use crate::print::{self, note};
 use crate::text_file::read_text;
-use crate::{Global, cluster};
 
 /// Maximum number of requests to each registry at the same time.
 const REQUESTS_MAX: usize = 8;
@@ -106,18 +105,6 @@ fn leads_here(config: &IndexConfig) -> anyhow::Error {
         "this address already leads to {}, and not to the old registry. Use an address that the old one still has",
         config.api
     )
-}
-
-/// Nodes of an older release would ignore the dates and owners.
-async fn must_support(api: &Api, feature: Feature, imports: &str) -> anyhow::Result<()> {
-    let status = cluster::status(api).await?;
-    ensure!(
-        feature.level <= status.feature_level,
-        "{imports} need feature level {}, and the cluster is at level {}; upgrade all nodes, and remove `cluster.feature_level_max`",
-        feature.level,
-        status.feature_level
-    );
-    Ok(())
 }
 
 /// Returns the lines of the file in `--names`.

@@ -182,7 +182,7 @@ pub(super) fn is_crate(package: &str) -> bool {
     !package.contains(':')
 }
 
-/// Begins a call about a package of any format. Releases before 0.3 have only the calls about crates.
+/// Begins a call about a package of any format. Crates have the routes of cargo.
 pub(super) fn call_about<'a>(
     package: &str,
     method: Method,
@@ -220,11 +220,6 @@ async fn search(words: &str, api: &Api) -> anyhow::Result<(Vec<PackageSummary>, 
 async fn list(words: &str, api: &Api, output: Output) -> anyhow::Result<()> {
     let (packages, json) = search(words, api).await?;
 
-    let formats = SearchQuery::parse(words).filters.formats;
-    if formats.contains(&Format::Crate) && !packages.iter().any(|package| is_crate(&package.id)) {
-        crates::must_be_listed(api).await?;
-    }
-
     print::answer(output, &json!({ "packages": json }), || {
         table(
             ["PACKAGE", "NEWEST", "OWNERS", "CREATED"],
@@ -239,7 +234,7 @@ async fn list(words: &str, api: &Api, output: Output) -> anyhow::Result<()> {
         );
     });
 
-    if formats.is_empty() {
+    if SearchQuery::parse(words).filters.formats.is_empty() {
         crates::note_omitted(words, api).await;
     }
     Ok(())

@@ -186,14 +186,7 @@ async fn replay(
 ) -> anyhow::Result<(ReplayReport, Value)> {
     let answer =
         api.post(&["policy", "replay"]).query_if_some("since", since.as_ref()).body(new).await?;
-    let replayed: ReplayReport = parse(&answer)?;
-
-    // Older releases ignore the parameter.
-    ensure!(
-        since.is_none() || replayed.past.is_some(),
-        "cannot try the rules on the past: the registry is too old for `--since`. Upgrade all its nodes, or leave the option out"
-    );
-    Ok((replayed, answer))
+    Ok((parse(&answer)?, answer))
 }
 
 /// Prints the versions in use that a new policy would refuse.
@@ -212,7 +205,7 @@ fn print_refused(replayed: ReplayReport) {
     note(format!("versions in use that would be refused: {total}"));
 }
 
-/// Returns the policy and its ETag. With `keeps_denials`, it lacks most denials if the cluster can keep them, and then has that field.
+/// Returns the policy and its ETag. With `keeps_denials`, it lacks the denials of single packages and versions.
 async fn current(api: &Api, keeps_denials: bool) -> anyhow::Result<(Policy, String)> {
     let answer = api.get(&PATH).query("keeps_denials", keeps_denials).send().await?;
     let header = answer.headers().get("etag").and_then(|etag| etag.to_str().ok());

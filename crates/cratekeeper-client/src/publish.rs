@@ -128,12 +128,8 @@ pub(super) async fn run(
 
 /// Fails early if the caller could publish nothing, because it can take minutes to package the crates.
 async fn may_publish(api: &Api) -> anyhow::Result<()> {
-    match api.put(&["publish"]).upload(Bytes::new()).retry(Retry::OUTAGES).await {
-        Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => bail!(
-            "the registry runs a release that cannot publish several crates in one step; ask an administrator to upgrade it"
-        ),
-        asked => asked.map(drop).context("cannot publish"),
-    }
+    let call = api.put(&["publish"]).upload(Bytes::new()).retry(Retry::OUTAGES);
+    call.await.map(drop).context("cannot publish")
 }
 
 /// Jobs for pull requests should not have a token that can publish. One that is invalid or has expired is a mistake.

@@ -56,7 +56,7 @@ pub(super) struct CreateArguments {
     scopes: Vec<String>,
     /// Allow changes only to these packages: the name of a crate, the ID of another package, or a prefix with `*`, such as `image:platform/*`; may be
     /// repeated. A token that can only read also reads nothing else. Default: every crate, and nothing else.
-    #[arg(long = "package", alias = "crate", value_name = "PATTERN", value_delimiter = ',')]
+    #[arg(long = "package", value_name = "PATTERN", value_delimiter = ',')]
     crates: Vec<String>,
     /// `90d`, `12h`, `8w`, a date, or a date and time with offset. Default: never, or as late as the registry allows.
     #[arg(long)]

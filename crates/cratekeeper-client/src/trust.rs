@@ -110,7 +110,7 @@ pub(super) struct Branches {
 pub(super) struct Rights {
     /// A crate that the jobs may change, another package such as `image:platform/api`, or a prefix with `*`; may be repeated. Default: every crate,
     /// which needs an admin token.
-    #[arg(long = "package", alias = "crate", value_name = "PATTERN", value_delimiter = ',')]
+    #[arg(long = "package", value_name = "PATTERN", value_delimiter = ',')]
     crates: Vec<String>,
     /// publish-new, publish-update, yank, change-owners, read, or read-matching to read only the packages above; may be repeated. A pipeline that you
     /// have trusted before also gets those that it lacks. Default: read and publish-update.
@@ -159,8 +159,7 @@ pub(super) async fn run(command: TrustCommand, api: &Api, output: Output) -> any
             create(&claims, &issuer, branches, rights, api, output).await
         }
         TrustCommand::List { package } => {
-            // Releases before 0.3 know only this parameter. Later ones accept all packages in it, too.
-            let trusts = api.get(&["trusts"]).query_if_some("crate", package).await?;
+            let trusts = api.get(&["trusts"]).query_if_some("package", package).await?;
             print::answer_as(output, &trusts, list)
         }
         TrustCommand::Remove { trust } => {
@@ -194,7 +193,7 @@ async fn create(
         None => Login::of_jobs(&issuer.name, claims)?.to_string(),
     };
     let new = NewTrust {
-        login: login.clone(),
+        login,
         issuer: issuer.name.clone(),
         claims: claims.clone(),
         scopes: rights.scopes.clone(),
@@ -202,14 +201,7 @@ async fn create(
         any_branch: branches.any_branch,
     };
     let answer = api.post(&["trusts"]).body(&new).await?;
-    print::answer_as(output, &answer, |mut created: CreatedTrust| {
-        if created.login.is_empty() {
-            created.login = login;
-        }
-        // Nodes of release 0.7.0 store the claims as they are, and do not return them.
-        if created.claims.is_empty() {
-            created.claims.clone_from(claims);
-        }
+    print::answer_as(output, &answer, |created: CreatedTrust| {
         let (id, login) = (&created.id, &created.login);
         let issuer = &issuer.name;
         line(format!(

@@ -14,7 +14,6 @@ use cratekeeper_domain::shown;
 use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_wire::checkpoint::Checkpoint;
 use cratekeeper_wire::{LogEntry, LoggedJob};
-use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use self::history::{History, PublishedVersion};
@@ -22,7 +21,7 @@ use self::locked::LockedPackages;
 use super::Global;
 use super::lock_file::lock_file_here;
 use super::print::{self, line, or_dash, table};
-use crate::client::{Api, Retry, index_of, parse, status};
+use crate::client::{Api, Retry, index_of, parse};
 use crate::text_file::read_text;
 
 const CHECKPOINT: &str = "Cargo.checkpoint";
@@ -196,12 +195,7 @@ async fn ask(
     locked: &LockedPackages,
 ) -> anyhow::Result<Value> {
     let wanted = WantedProofs { seen: seen.map(ToString::to_string), versions: locked.wanted() };
-    match api.post(&["log", "proofs"]).body(&wanted).retry(Retry::OUTAGES).await {
-        Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => bail!(
-            "the registry runs a release that cannot prove what was published; ask an administrator to upgrade it"
-        ),
-        answer => answer,
-    }
+    api.post(&["log", "proofs"]).body(&wanted).retry(Retry::OUTAGES).await
 }
 
 fn write(file: &Path, text: &str) -> anyhow::Result<()> {

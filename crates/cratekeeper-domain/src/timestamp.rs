@@ -153,12 +153,7 @@ impl Serialize for Day {
 
 impl<'de> Deserialize<'de> for Timestamp {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Timestamp, D::Error> {
-        let text = String::deserialize(deserializer)?;
-        match text.parse() {
-            // Older nodes send times after the year 9999 as milliseconds, such as the end of a rule with `until = "9999-12-31"`.
-            Ok(time_ms) if Timestamp(time_ms) > Timestamp::LAST => Ok(Timestamp::LAST),
-            _ => text.parse().map_err(de::Error::custom),
-        }
+        String::deserialize(deserializer)?.parse().map_err(de::Error::custom)
     }
 }
 
@@ -214,6 +209,5 @@ mod tests {
     fn conversions_stay_between_1970_and_9999() {
         assert_eq!(Timestamp::from(datetime!(1969-07-20 20:17 UTC)), Timestamp(0));
         assert_eq!(Day(u32::MAX).to_string(), "9999-12-31");
-        assert_eq!(serde_json::from_str(r#""253402300800000""#).ok(), Some(Timestamp::LAST));
     }
 }

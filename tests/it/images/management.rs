@@ -57,13 +57,9 @@ async fn commands_about_owners_and_readers_accept_images() {
     cluster.cli(&open).ok().await;
     assert_eq!(cluster.cli("limit list").ok().await, "PACKAGES  READERS\n");
 
-    // Scripts still use the old name of the option.
-    for option in ["--package", "--crate"] {
-        let create = ["token", "create", "bob", "--name", "ci", option, ID];
-        cluster.cli(&create).ok().await;
-    }
+    cluster.cli(&["token", "create", "bob", "--name", "ci", "--package", ID]).ok().await;
     let tokens = cluster.cli("token list bob").ok().await;
-    assert_eq!(tokens.matches(ID).count(), 2, "{tokens}");
+    assert_eq!(tokens.matches(ID).count(), 1, "{tokens}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,8 +2,7 @@
 
 use cratekeeper_domain::{Format, PackageId};
 use cratekeeper_tests::{
-    Cli, Cluster, IdentityProvider, Package, Setup, docs_archive, frame, older_release,
-    serving_images,
+    Cli, Cluster, IdentityProvider, Package, Setup, docs_archive, frame, serving_images,
 };
 use insta::assert_snapshot;
 use serde_json::{Value, json};
@@ -309,36 +308,4 @@ async fn a_forgotten_format_removes_no_crate() {
     cluster.cli("package remove shop 1.0.0 --crate").ok().await;
     assert_eq!(state(&cluster, "shop", "1.0.0").await, "removed");
     assert_eq!(admin.image("shop").tags(None).await, ["1.0.0"]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn commands_about_crates_say_that_a_registry_is_too_old() {
-    let Some(previous) = older_release("0.3.0") else {
-        return;
-    };
-    let setup = serving_images(1).binary(&previous);
-    let cluster = setup.start().await;
-    let admin = cluster.admin();
-    for id in ["anvils", "image:shop"] {
-        admin.must_publish(id, "1.0.0").await;
-    }
-    for line in [
-        "package list format:crate",
-        "package show anvils",
-        "package history anvils",
-        "package yank anvils 1.0.0",
-        "package unyank anvils 1.0.0",
-        "package remove anvils 1.0.0",
-    ] {
-        assert_refused(&cluster, line, "older than 0.4.0").await;
-    }
-    assert_eq!(admin.index_lines("anvils").await[0]["yanked"], false);
-    for (line, part) in [
-        ("owner list anvils", "admin"),
-        ("package list", "image:shop"),
-        ("package history image:shop", "tag set"),
-        ("package remove image:shop 1.0.0", "removed tags"),
-    ] {
-        assert_prints(&cluster, line, part).await;
-    }
 }

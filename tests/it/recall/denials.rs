@@ -2,12 +2,11 @@
 
 use std::ops::Range;
 
-use cratekeeper_domain::NEWEST_LEVEL;
 use cratekeeper_tests::Lists::{Npm, Python};
 use cratekeeper_tests::{
     Cluster, NpmPackage, NpmUpstream, Package, PypiUpstream, PythonFile, Upstream, WebhookReceiver,
     Wheel, amount, mirrored_crate_path, mirroring_npm, mirroring_python, npm_tarball_path,
-    older_release, wait_until,
+    wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -157,7 +156,7 @@ async fn a_long_list_of_versions_is_denied_and_undone() {
     })
     .await;
 
-    // A program that was written for release 0.4.0 reads and replaces everything.
+    // Without `keeps_denials`, a program reads and replaces everything.
     let mut policy = admin.get("/api/v1/policy").await.json();
     let rules = policy["rule"].as_array_mut().expect("rules");
     assert_eq!(rules.len(), count + 3);
@@ -181,59 +180,4 @@ async fn a_long_list_of_versions_is_denied_and_undone() {
     let left = admin.get("/api/v1/policy").await.json();
     assert_eq!(left["rule"].as_array().map(Vec::len), Some(1));
     assert_eq!(left["rule"][0]["reason"], "SEC-1");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn denials_of_both_releases_hold_during_and_after_an_upgrade() {
-    let Some(previous) = older_release("0.4.0") else {
-        return;
-    };
-    let upstream = NpmUpstream::start().await;
-    let packages = ["1.0.0", "1.0.1", "1.0.2"].map(|it| NpmPackage::new("kit", it));
-    for package in &packages {
-        upstream.add(package);
-    }
-    let mut cluster = mirroring_npm(3, &upstream).binary(&previous).start().await;
-    let old_command = async |cluster: &Cluster, arguments: &[&str]| {
-        let outcome = cluster.cli_of(&previous, &[&["policy"], arguments].concat()).run().await;
-        assert!(outcome.success, "{arguments:?}: {}", outcome.stderr);
-        outcome.stdout
-    };
-    let expect = async |cluster: &Cluster, statuses: [u16; 3]| {
-        for node in cluster.admins() {
-            for (package, status) in packages.iter().zip(statuses) {
-                node.get(&npm_tarball_path(package)).await.expect_status(status);
-            }
-        }
-    };
-    let upgrade = async |cluster: &mut Cluster, place: usize| {
-        cluster.nodes[place].stop().await;
-        cluster.nodes[place].use_binary(None);
-        cluster.nodes[place].start_and_wait().await;
-    };
-    old_command(&cluster, &["deny", "npm/kit@1.0.0", "--reason", "A-1"]).await;
-
-    upgrade(&mut cluster, 0).await;
-    let file = worm(&cluster, 0..1, "npm/kit@1.0.1");
-    let deny = ["policy", "deny", "--file", &file, "--reason", "A-2"];
-    cluster.cli(&deny).ok().await;
-    worm(&cluster, 0..1_000, "npm/kit@1.0.2");
-    let error = cluster.cli(&deny).fails().await;
-    assert!(error.contains("Upgrade all nodes"), "{error}");
-    expect(&cluster, [403, 403, 200]).await;
-
-    upgrade(&mut cluster, 1).await;
-    upgrade(&mut cluster, 2).await;
-    wait_until("the feature level rises", async || {
-        cluster.admin().cluster().await["feature_level"] == NEWEST_LEVEL
-    })
-    .await;
-    cluster.cli(&deny).ok().await;
-    expect(&cluster, [403, 403, 403]).await;
-
-    let shown = old_command(&cluster, &["show"]).await;
-    assert_eq!(shown.matches("# denial: ").count(), 1_003);
-    old_command(&cluster, &["deny", "npm/kit@1.0.2", "--undo"]).await;
-    cluster.cli("policy deny npm/KIT@1.0.0 --undo").ok().await;
-    expect(&cluster, [200, 403, 200]).await;
 }

@@ -30,7 +30,7 @@ async fn the_exchange_fits_the_official_action() {
         client.publish(&package).await
     };
     publish(&admin, "1.0.0").await.expect_ok("a crate");
-    let workflow = ["--workflow", "release.yml", "--crate", "anvils"];
+    let workflow = ["--workflow", "release.yml", "--package", "anvils"];
     let trust = [&["trust", "github", "acme/anvils"][..], &workflow].concat();
     cluster.cli(&trust).ok().await;
 

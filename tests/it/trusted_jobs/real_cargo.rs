@@ -23,10 +23,10 @@ async fn ci_tokens_publish_without_exchange() {
         first.expect_ok(name);
     }
     let file = ["--file", ".gitlab-ci.yml", "--protected"];
-    let crates = ["--crate", "anvils-*"];
+    let crates = ["--package", "anvils-*"];
     let anvils = [&["trust", "gitlab", "acme/anvils"][..], &file, &crates].concat();
-    let hammers = ["trust", "kubernetes", "ci/release", "--crate", "hammers"];
-    let tongs = ["trust", "jenkins", JENKINS_JOB, "--crate", "tongs"];
+    let hammers = ["trust", "kubernetes", "ci/release", "--package", "hammers"];
+    let tongs = ["trust", "jenkins", JENKINS_JOB, "--package", "tongs"];
     for command in [&anvils[..], &hammers, &tongs] {
         cluster.cli(command).ok().await;
     }

@@ -6,8 +6,6 @@ use super::cargo_files::{CargoFiles, REGISTRIES, in_variables, is_alike, is_same
 
 /// The table in cargo's `credentials.toml` that has the tokens of our credential provider.
 pub(crate) const TOKENS: &str = "cratekeeper-tokens";
-/// The provider with which `env` of 0.6.0 has marked its variables. cargo-binstall rejects it.
-const OLD_ENV_PROVIDER: &str = "cargo:token cratekeeper-env";
 
 /// A token of cargo, and the name that its registry has in cargo's configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -78,7 +76,6 @@ impl CargoFiles {
     pub(crate) fn is_from_env(&self, registry: &str) -> bool {
         let (name, value) = env_marker(registry, self.variable(registry, "TOKEN"));
         self.variables.get(&name) == Some(&value)
-            || self.variable(registry, "CREDENTIAL_PROVIDER") == Some(OLD_ENV_PROVIDER)
     }
 }
 

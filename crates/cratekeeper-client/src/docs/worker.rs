@@ -225,7 +225,7 @@ impl Worker<'_> {
         cargo: &Cargo,
     ) -> anyhow::Result<bool> {
         let archive = self.builder.build(published, self.api, cargo).await?;
-        // Nodes before 0.7.0 ignore `keep_existing`.
+        // During a long build, the version can be removed, or get documentation.
         if !self.is_wanted(published).await? {
             return Ok(false);
         }

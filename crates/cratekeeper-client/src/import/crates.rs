@@ -16,7 +16,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use cratekeeper_api::IndexConfig;
-use cratekeeper_domain::{Feature, Rules, is_crates_io};
+use cratekeeper_domain::{Rules, is_crates_io};
 use url::Url;
 
 use self::catalog::{CatalogScan, read_catalog};
@@ -26,7 +26,7 @@ use self::old::{Catalog, OldRegistry};
 use self::repair::repair;
 use self::report::compare;
 use super::owners::Accounts;
-use super::{ImportArguments, access, incomplete, leads_here, must_support, own_config};
+use super::{ImportArguments, access, incomplete, leads_here, own_config};
 use crate::Global;
 use crate::client::Api;
 use crate::lock_file::{LockedPackage, read_lock_file};
@@ -52,11 +52,8 @@ pub(super) async fn run(arguments: &ImportArguments, global: &Global) -> anyhow:
     // Everything that can be wrong should be found before the long part.
     let config = own_config(&api).await?;
     ensure!(!old.leads_to(&config).await, leads_here(&config));
-    let mut accounts = None;
-    if !arguments.check {
-        must_support(&api, Feature::IMPORTS, "imports").await?;
-        accounts = Some(Accounts::read(arguments, &api).await?);
-    }
+    let accounts =
+        if arguments.check { None } else { Some(Accounts::read(arguments, &api).await?) };
 
     let from_old = locked.iter().filter(|(_, it)| old.index_url == it.source);
     let needed = from_old.map(|(_, it)| it.name.to_lowercase()).collect();

@@ -15,7 +15,6 @@ mod settings;
 mod transfer;
 
 use anyhow::{Context, ensure};
-use cratekeeper_domain::Feature;
 
 use self::builds::drop_outdated;
 use self::catalog::MergedCatalog;
@@ -29,9 +28,7 @@ use self::selection::select;
 use self::settings::update_settings;
 use super::owners::Accounts;
 use super::sources::{Access, Address, Listing, Selection, Source};
-use super::{
-    ImportArguments, access, incomplete, leads_here, must_support, own_config, read_names,
-};
+use super::{ImportArguments, access, incomplete, leads_here, own_config, read_names};
 use crate::client::{Api, Retry};
 use crate::{Global, cluster};
 
@@ -54,7 +51,6 @@ pub(super) async fn run(
         repositories: arguments.repositories.clone(),
         names: arguments.names.as_deref().map(read_names).transpose()?,
     };
-    must_support(&api, Feature::PACKAGE_IMPORTS, "imports of packages").await?;
     let accounts = Accounts::read(arguments, &api).await?;
     let source = open(address, &access(arguments, global)?, &api).await?;
 

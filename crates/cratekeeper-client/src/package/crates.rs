@@ -1,4 +1,4 @@
-//! What can go wrong with the name of a crate: it may be another package without its format, and older registries refuse it.
+//! What can go wrong with the name of a crate: it may be another package without its format.
 
 use anyhow::{anyhow, bail};
 use cratekeeper_api::PackageList;
@@ -8,10 +8,7 @@ use cratekeeper_domain::{Format, PackageId, Rejection};
 use crate::client::{Api, ApiRejection};
 use crate::print::note;
 
-/// Parts of the messages with which release 0.3.0 and earlier ones refuse calls about packages for a crate.
-const OLD_REFUSALS: [&str; 2] = ["is the name of a crate: use", "there is nothing at this address"];
 const NO_CRATE: &str = "there is no crate";
-const TOO_OLD: &str = "the registry is older than 0.4.0, so `cratekeeper package` cannot show or change its crates. Upgrade it, or use cargo or the web pages";
 
 /// Adds advice to an error of a command about the crate `name`.
 pub(super) fn explain(error: anyhow::Error, name: &str) -> anyhow::Error {
@@ -22,20 +19,10 @@ pub(super) fn explain(error: anyhow::Error, name: &str) -> anyhow::Error {
     let image = PackageId::new(Format::Image, name)
         .map_or_else(|_| Format::Image.example().to_owned(), |id| id.to_string());
     let advice = format!("Other packages have IDs such as `{image}` or `npm:@acme/ui`");
-    if is_old_refusal(&message) {
-        anyhow!("{TOO_OLD}. {advice}")
-    } else if message.contains(NO_CRATE) || PackageId::parse(name).is_err() {
+    if message.contains(NO_CRATE) || PackageId::parse(name).is_err() {
         anyhow!("{}. {advice}", message.trim_end_matches('.'))
     } else {
         error
-    }
-}
-
-/// Fails if the registry omits crates from every list of packages.
-pub(super) async fn must_be_listed(api: &Api) -> anyhow::Result<()> {
-    match refusal_of(Format::Crate.example(), api).await? {
-        Some(message) if is_old_refusal(&message) => bail!(TOO_OLD),
-        _ => Ok(()),
     }
 }
 
@@ -74,10 +61,6 @@ pub(super) async fn must_be_unambiguous(name: &str, api: &Api) -> anyhow::Result
         }
     }
     Ok(())
-}
-
-fn is_old_refusal(message: &str) -> bool {
-    OLD_REFUSALS.iter().any(|part| message.contains(part))
 }
 
 /// Returns why the registry does not show a package, or `None` if it does.

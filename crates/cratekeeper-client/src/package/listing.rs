@@ -23,7 +23,6 @@ pub(super) async fn hidden_manifests(
     id: &PackageId,
     api: &Api,
 ) -> anyhow::Result<Vec<ReleaseFacts>> {
-    // Earlier releases ignore the parameter, and return none.
     let removed = api.get(&["package"]).query("id", id).query("removed", true).query("limit", 1000);
     let found: Package = parse(&removed.all("removed_manifests").await?)?;
 

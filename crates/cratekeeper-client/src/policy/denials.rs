@@ -1,6 +1,5 @@
 //! `cratekeeper policy deny`: refuses versions before any advisory names them.
 
-mod as_rules;
 mod in_steps;
 
 use std::path::{Path, PathBuf};
@@ -75,12 +74,8 @@ pub(super) async fn deny(
         }
     }
 
-    let (policy, etag) = current(api, true).await?;
-    let changed = if policy.keeps_denials {
-        in_steps::change(arguments, &denied, &policy, api).await?
-    } else {
-        as_rules::change(arguments, &denied, mirrors.as_ref(), (policy, &etag), api).await?
-    };
+    let (policy, _) = current(api, true).await?;
+    let changed = in_steps::change(arguments, &denied, &policy, api).await?;
 
     // Most versions of a list were never requested here, and each would need a request.
     for mirrored in denied.iter().filter(|_| arguments.file.is_none()) {
@@ -213,7 +208,7 @@ fn report_other_images(typed: &MirroredSelector, pinned: &MirroredSelector, stor
     }
 }
 
-/// Asks for the new verdict on a version. The name can be mistyped, and a node of an older release can store a denial that has no effect.
+/// Asks for the new verdict on a version. The name can be mistyped, and an exception can override the denial.
 async fn confirm(text: &str, api: &Api) -> anyhow::Result<()> {
     let Ok(version) = text.parse::<MirroredVersion>() else {
         return Ok(());
@@ -221,7 +216,7 @@ async fn confirm(text: &str, api: &Api) -> anyhow::Result<()> {
     match version.get(api).json::<api::MirroredVersion>().await {
         Ok(recorded) if recorded.verdict == "denied" => {}
         Ok(_) => bail!(
-            "the denial of {text} is stored, but has no effect. Repeat the command on a node of the newest release, or see `cratekeeper policy explain {text}`"
+            "the denial of {text} is stored, but has no effect. See `cratekeeper policy explain {text}`"
         ),
         Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) && text.contains("@sha") => {
             note(format!(

@@ -243,7 +243,7 @@ fn added(
     Ok(added)
 }
 
-/// Before release 0.5.0, a token for the policy may not be allowed to list the mirrors.
+/// Returns `None` if the call fails, which must not prevent a change of the policy.
 pub(super) async fn mirrors(api: &Api) -> Option<UpstreamList> {
     api.get(&["upstreams"]).json().await.ok()
 }
@@ -361,10 +361,10 @@ fn ends(exception: &Rule, mirrored: &str, rules: &[String]) -> bool {
         && (rules.is_empty() || names.any(|name| rules.contains(name)))
 }
 
-/// Names of crates, npm and Python, and versions of Python, Go and Ruby have several spellings. An exception or a denial must not survive because someone has chosen another one.
-pub(super) fn is_about_spelling(exception: &Rule, mirrored: &str) -> bool {
+/// Names of crates, npm and Python, and versions of Python, Go and Ruby have several spellings. An exception must not survive because someone has chosen another one.
+fn is_about_spelling(exception: &Rule, mirrored: &str) -> bool {
     let (Some(allowed), Ok(MirroredSelector { conditions: typed, .. })) =
-        (exception.allow.as_ref().or(exception.deny.as_ref()), mirrored.parse())
+        (exception.allow.as_ref(), mirrored.parse())
     else {
         return false;
     };

@@ -31,10 +31,6 @@ pub(super) fn print(recall: &Recall, arguments: &RecallArguments) {
             "A library was only built with it: its users choose their own versions. That matters for malware, not for vulnerabilities.",
         );
     }
-    if recall.more_releases > 0 {
-        let more = recall.more_releases;
-        say(format!("{more} older releases are affected, too. Upgrade the registry to list them."));
-    }
     let lists_unknown = arguments.unknown || arguments.include_unknown;
     if lists_unknown {
         print_releases("NOT KNOWN", &recall.unknown, all);
@@ -194,11 +190,7 @@ fn print_unknown(recall: &Recall, is_listed: bool) {
     let more = usize::try_from(recall.more_unknown).unwrap_or(usize::MAX);
     let count = recall.unknown.len().saturating_add(more);
     if count > 0 {
-        let advice = match (is_listed, more) {
-            (false, _) => " `--unknown` lists them.".to_owned(),
-            (true, 0) => String::new(),
-            (true, _) => format!(" Upgrade the registry to list the oldest {more}."),
-        };
+        let advice = if is_listed { "" } else { " `--unknown` lists them." };
         let releases = counted(count, "release");
         say(format!("Not known: {releases} may also contain it.{advice}"));
     }

@@ -68,11 +68,6 @@ pub(super) async fn withdraw(
             say(format!("To undo this recall: {}", commands::undo(file)));
         }
     });
-    if recall.more_releases > 0 || (arguments.include_unknown && recall.more_unknown > 0) {
-        bail!(
-            "older releases are not withdrawn, because the registry has listed only the newest ones. Upgrade it, or recall fewer versions in one command"
-        );
-    }
     outcomes.finish()
 }
 

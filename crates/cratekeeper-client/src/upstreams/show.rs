@@ -10,12 +10,11 @@ use cratekeeper_api::{
 use cratekeeper_domain::words::{and_more, counted, grouped};
 use cratekeeper_domain::{Format, format_size};
 use reqwest::StatusCode;
-use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::list::{advisories, advisory_failure, described, last_answer, warn_if_full};
 use crate::Output;
-use crate::client::{Api, if_found, is_rejected, parse, rows};
+use crate::client::{Api, is_rejected, parse, rows};
 use crate::print::{self, line, or_dash, table};
 
 #[derive(Debug, Args)]
@@ -52,10 +51,9 @@ pub(super) async fn show(
         ("sort", arguments.sort.clone()),
         ("q", arguments.search.clone().unwrap_or_default()),
     ];
-    // Nodes of older releases lack these routes.
-    let downloads = if_found(api.get(&["upstreams", "downloads"]).query_pairs(&query[..1]).await)?;
-    let packages = if_found(api.get(&["upstreams", "packages"]).query_pairs(&query).await)?;
-    let refusals = if_found(api.get(&["refusals"]).query_pairs(&query[..2]).await)?;
+    let downloads = api.get(&["upstreams", "downloads"]).query_pairs(&query[..1]).await?;
+    let packages = api.get(&["upstreams", "packages"]).query_pairs(&query).await?;
+    let refusals = api.get(&["refusals"]).query_pairs(&query[..2]).await?;
     let rules = rules_of(&upstream, api).await?;
 
     if output == Output::Json {
@@ -64,16 +62,12 @@ pub(super) async fn show(
         );
         return Ok(());
     }
-    print_state(&upstream, typed(downloads)?);
-    typed(packages)?.into_iter().for_each(print_packages);
-    typed(refusals)?.into_iter().for_each(print_refusals);
+    print_state(&upstream, &parse(&downloads)?);
+    print_packages(parse(&packages)?);
+    print_refusals(parse(&refusals)?);
     print_rules(name, rules, arguments.limit.into());
     warn_if_full(&upstream);
     Ok(())
-}
-
-fn typed<T: DeserializeOwned>(answer: Option<Value>) -> anyhow::Result<Option<T>> {
-    answer.as_ref().map(parse).transpose()
 }
 
 /// Returns the rules that can match packages of an upstream, or `None` if the token lacks the scope `policy`.
@@ -107,7 +101,7 @@ fn effect(rule: &Rule) -> Option<(&str, &Conditions)> {
     (effects.into_iter()).find_map(|(word, conditions)| Some((word, conditions.as_ref()?)))
 }
 
-fn print_state(upstream: &Upstream, downloads: Option<MirrorDownloads>) {
+fn print_state(upstream: &Upstream, counts: &MirrorDownloads) {
     let field = |label: &str, value: String| line(format!("{label:<14}{value}"));
     field("Upstream", upstream.name.clone());
     field("For clients", upstream.index.clone());
@@ -127,15 +121,10 @@ fn print_state(upstream: &Upstream, downloads: Option<MirrorDownloads>) {
     if let Some((stored, limit)) = upstream.stored_bytes.zip(upstream.stored_bytes_limit) {
         field("Stored", format!("{} of {}", format_size(stored), format_size(limit)));
     }
-    if let Some(counts) = downloads {
-        let today = grouped(counts.days.last().map_or(0, |day| day.downloads));
-        let (all, days) = (grouped(counts.downloads), counts.days.len());
-        let share = counts.cached_percent().map(|it| format!("; {it}% needed no upstream"));
-        field(
-            "Downloads",
-            format!("{today} today, {all} in {days} days{}", share.unwrap_or_default()),
-        );
-    }
+    let today = grouped(counts.days.last().map_or(0, |day| day.downloads));
+    let (all, days) = (grouped(counts.downloads), counts.days.len());
+    let share = counts.cached_percent().map(|it| format!("; {it}% needed no upstream"));
+    field("Downloads", format!("{today} today, {all} in {days} days{}", share.unwrap_or_default()));
 }
 
 fn print_packages(list: CachedPackageList) {

@@ -33,7 +33,7 @@ pub(super) fn cargo(needs: &mut ClientSettings, registry: &Registry, token: Opti
             needs.set(CargoConfig, &["source", original, "replace-with"], &mirror);
             add_registry(needs, &mirror, &index, token);
         } else {
-            // Nodes before 0.6.0 do not name the index.
+            // It mirrors crates.io under another name.
             add_registry(needs, &name, &index, token);
         }
     }

@@ -66,7 +66,7 @@ pub(crate) async fn position(
         sequence: head.sequence,
         chain: hex::encode(head.chain),
         at: PositionAt { sequence: at, chain: chain_there.map(hex::encode) },
-        packages: Some(packages_at(&app.store, app.settings.packages_in_backups)),
+        packages: packages_at(&app.store, app.settings.packages_in_backups),
     }))
 }
 

@@ -77,7 +77,6 @@ pub(crate) async fn question(
     respond(&app, &question, asker, query.as_deref()).await
 }
 
-/// The limits are in the query, because nodes of release 0.4.0 ignore them there. They reject unknown fields of a question.
 async fn respond(
     app: &Arc<App>,
     question: &RecallQuestion,

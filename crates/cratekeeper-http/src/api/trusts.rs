@@ -52,7 +52,7 @@ fn to_api(known: &TrustedJobs, issuers: &[Issuer]) -> api::Trust {
     get, path = "/api/v1/trusts", operation_id = "list_trusts", tag = "accounts",
     params(
         ("package" = Option<String>, Query, description = "Show only pipelines that act as an owner of this package and may change it."),
-        ("crate" = Option<String>, Query, description = "The same as `package`, for clients of earlier releases."),
+        ("crate" = Option<String>, Query, description = "The same as `package`, for the CLI of 0.7.0."),
     ),
     responses(
         (status = 200, description = "The trusted pipelines and the configured issuers.", body = TrustList),

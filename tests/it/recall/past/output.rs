@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use cratekeeper_tests::{Cli, Cluster, NpmPackage, OsvReport, Outcome, Reply, Upstream, ago};
+use cratekeeper_tests::{Cluster, NpmPackage, OsvReport, Outcome, ago};
 use serde_json::{Value, json};
 
 use crate::recall::{Company, Services};
@@ -76,7 +76,6 @@ async fn a_dry_run_shows_attacks_costs_and_what_it_leaves_out() {
     let answer: Value = serde_json::from_str(&as_json.stdout).expect("it is JSON");
     assert_eq!(answer["past"]["rules"][0]["stopped"], 1, "{answer:#}");
     mistakes_are_explained(&company).await;
-    an_older_registry_is_noticed(&company.cluster).await;
 }
 
 async fn dry_run(cluster: &Cluster, options: &[&str]) -> Outcome {
@@ -109,18 +108,4 @@ async fn mistakes_are_explained(company: &Company) {
     let rule = |number| json!({"name": format!("rule {number}"), "hide": {"younger_than": "1d"}});
     let many = admin.post(&path, &json!({"rule": Vec::from_iter((0..26).map(rule))})).await;
     assert!(many.status == 400 && many.detail().contains("maximum 25"), "{}", many.text());
-}
-
-/// Older releases ignore parameters that they do not know.
-async fn an_older_registry_is_noticed(cluster: &Cluster) {
-    let older = Upstream::start().await;
-    let policy = Reply::json(200, &json!({"rule": []}));
-    older.reply("/api/v1/policy", policy.header("etag", "\"1\""));
-    older.reply(REPLAY, Reply::json(200, &json!({"refused": [], "total": 0})));
-    let stderr = Cli::new("policy apply new.toml --dry-run --since 30d")
-        .args(["--server", &older.url(), "--token-file", "admin-token"])
-        .current_dir(cluster.scratch.path())
-        .fails()
-        .await;
-    assert!(stderr.contains("too old for `--since`"), "{stderr}");
 }

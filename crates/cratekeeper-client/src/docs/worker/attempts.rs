@@ -28,7 +28,6 @@ impl Attempts {
     pub(super) fn open(folder: &Path) -> anyhow::Result<Attempts> {
         fs::create_dir_all(folder)
             .with_context(|| format!("cannot create the folder {}", folder.display()))?;
-        // Release 0.6.0 wrote `failed`. Those versions get another attempt, because it neither used the mirror nor reported logs.
         let (file, building) = (folder.join("failures"), folder.join("building"));
         Ok(Attempts {
             failed: read(&file)?.lines().map(str::to_owned).collect(),

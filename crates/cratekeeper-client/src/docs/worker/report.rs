@@ -10,7 +10,7 @@ use crate::docs::CrateVersion;
 /// Shorter values are settings such as `true`, which also occur in ordinary text.
 const SECRET_BYTES_MIN: usize = 8;
 
-/// Returns false if the version is gone, or if the node is too old for reports.
+/// Returns false if the version is gone.
 pub(super) async fn send(published: &CrateVersion, log: &str, api: &Api) -> anyhow::Result<bool> {
     // Builds get none of these, but the cargo that downloads their dependencies does.
     let variables =

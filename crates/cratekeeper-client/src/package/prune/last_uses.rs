@@ -88,10 +88,7 @@ impl<'a> LastUses<'a> {
 /// Describes the nodes whose downloads up to this time are not known.
 fn awaited(missing: &[MissingNode], planned_at: Timestamp) -> Vec<String> {
     let is_behind = |node: &&MissingNode| node.known_until < Some(planned_at);
-    let describe = |it: &MissingNode| {
-        let reason = if it.has_older_release { "older than 0.4.0" } else { "no answer" };
-        format!("node {} ({reason})", it.node)
-    };
+    let describe = |it: &MissingNode| format!("node {} (no answer)", it.node);
     missing.iter().filter(is_behind).map(describe).collect()
 }
 
@@ -101,20 +98,17 @@ mod tests {
 
     #[test]
     fn a_silent_node_is_awaited_until_it_has_shared_after_the_plan() {
-        let node = |node, has_older_release, known_until: Option<&str>| MissingNode {
+        let node = |node, known_until: Option<&str>| MissingNode {
             node,
-            has_older_release,
+            has_older_release: false,
             known_until: known_until.map(|time| time.parse().unwrap()),
         };
         let missing = [
-            node(1, false, None),
-            node(2, true, Some("2026-11-21T12:00:00Z")),
-            node(3, true, Some("2026-11-21T12:00:01Z")),
+            node(1, None),
+            node(2, Some("2026-11-21T12:00:00Z")),
+            node(3, Some("2026-11-21T12:00:01Z")),
         ];
         let planned_at = "2026-11-21T12:00:00.5Z".parse().unwrap();
-        assert_eq!(
-            awaited(&missing, planned_at),
-            ["node 1 (no answer)", "node 2 (older than 0.4.0)"]
-        );
+        assert_eq!(awaited(&missing, planned_at), ["node 1 (no answer)", "node 2 (no answer)"]);
     }
 }

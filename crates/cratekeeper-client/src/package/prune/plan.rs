@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::rule::Rule;
-use crate::client::{Api, Retry, if_found};
+use crate::client::{Api, Retry};
 use crate::package::listing;
 use crate::print::{commas, or_dash, table};
 
@@ -86,10 +86,8 @@ impl Plan {
 
     async fn request(pattern: &str, rule: &Rule, api: &Api) -> anyhow::Result<Vec<Plan>> {
         let call = rule.add_to(api.get(&["package", "prune-plan"]).query("id", pattern));
-        let answer = call.timeout(PLANNING_TIMEOUT).retry(Retry::FAULTS).json().await;
-        let PrunePlan { packages } = if_found(answer)?.context(
-            "a node of the registry is older than 0.7.0, and cannot tell what must stay. Upgrade it, or use the CLI of its release",
-        )?;
+        let PrunePlan { packages } =
+            call.timeout(PLANNING_TIMEOUT).retry(Retry::FAULTS).json().await?;
 
         let plan = |PrunedPackage { id, position, releases }| {
             Ok(Plan { id: PackageId::parse(&id)?, position, releases, manifests: Vec::new() })

@@ -4,9 +4,9 @@ use std::collections::{BTreeSet, HashMap};
 use std::slice::from_ref;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
-use cratekeeper_api::{ClusterStatus, Keep, Manifest, Package, PrunedRelease, Removal};
-use cratekeeper_domain::{Feature, Format, Mark};
+use anyhow::{Context, ensure};
+use cratekeeper_api::{Keep, Manifest, Package, PrunedRelease, Removal};
+use cratekeeper_domain::{Format, Mark};
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -198,23 +198,12 @@ fn is_overruled(
         || !now.referrers.iter().all(is_planned)
 }
 
-/// Fails unless versions can be removed safely. A dry run needs neither the right nor the feature level.
+/// Fails unless the caller may remove versions. A dry run only warns.
 pub(super) async fn check_requirements(dry_run: bool, api: &Api) -> anyhow::Result<()> {
-    let obstacle = if is_administrator(api).await? {
-        let cluster: ClusterStatus = api.get(&["cluster"]).json().await?;
-        match Feature::PRUNED_VERSIONS.check(cluster.feature_level) {
-            Ok(()) => return Ok(()),
-            Err(refusal) => {
-                format!("nodes older than 0.4.0 could remove what is in use, so {refusal}")
-            }
-        }
-    } else {
-        NEEDS_ADMIN.to_owned()
-    };
-    if !dry_run {
-        bail!("{obstacle}, or add --dry-run");
+    if !is_administrator(api).await? {
+        ensure!(dry_run, "{NEEDS_ADMIN}, or add --dry-run");
+        note(format!("Without --dry-run, {NEEDS_ADMIN}."));
     }
-    note(format!("Without --dry-run, {obstacle}."));
     Ok(())
 }
 

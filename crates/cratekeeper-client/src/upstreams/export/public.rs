@@ -31,8 +31,6 @@ pub(super) struct Changes(BTreeMap<(String, String), Changed>);
 
 #[derive(Default)]
 struct Changed {
-    /// The package has events before the exported ones.
-    has_earlier: bool,
     files: BTreeSet<String>,
     accepted: BTreeMap<String, AcceptedFile>,
 }
@@ -57,10 +55,7 @@ impl Changes {
             return;
         };
         let key = (id.upstream().to_string(), id.name().to_owned());
-        let changed = self.0.entry(key).or_insert_with(|| Changed {
-            has_earlier: 1 < recorded.position,
-            ..Changed::default()
-        });
+        let changed = self.0.entry(key).or_default();
         match event {
             PublicEvent::PublicFileUsed { file } | PublicEvent::PublicFileStored { file } => {
                 changed.files.insert(file.name.clone());
@@ -75,17 +70,6 @@ impl Changes {
             }
             _ => {}
         }
-    }
-
-    /// Returns whether a package of the upstream has an event up to the sequence `after`.
-    fn has_earlier(&self, upstream: &str, contents: &BundleContents, after: u64) -> bool {
-        contents.packages.iter().any(|package| {
-            let changed = self.0.get(&(upstream.to_owned(), package.name.clone()));
-            // Older releases return no first sequence.
-            (1..=after).contains(&package.first_sequence)
-                || (1..=after).contains(&package.sequence)
-                || changed.is_some_and(|it| it.has_earlier)
-        })
     }
 
     /// Returns what the bundle must contain for a package, except its document.
@@ -146,7 +130,8 @@ impl Plan {
             let Some(mut contents) = contents_in_use(api, &name, since_ms).await? else {
                 continue;
             };
-            let is_first = !changes.has_earlier(&name, &contents, after);
+            let is_first =
+                !contents.packages.iter().any(|it| (1..=after).contains(&it.first_sequence));
             if is_first && 0 < since_ms {
                 // No earlier bundle has had this upstream, so this one needs all its records.
                 contents = contents_in_use(api, &name, 0).await?.unwrap_or(contents);
@@ -229,7 +214,7 @@ impl Plan {
     }
 }
 
-/// Returns the advisories for audits that the registry has. Older releases have none.
+/// Returns the advisories for audits that the registry has.
 async fn advisories(api: &Api) -> anyhow::Result<Vec<(Ecosystem, Vec<u8>)>> {
     let mut found = Vec::new();
     for ecosystem in Ecosystem::all() {
@@ -265,19 +250,10 @@ async fn contents_in_use(
     name: &str,
     since_ms: u64,
 ) -> anyhow::Result<Option<BundleContents>> {
-    match api.get(&["upstreams", name, "bundle"]).query("since_ms", since_ms).await {
-        Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => {
-            note(format!(
-                "the bundle has no packages of `{name}`, because the release of the registry exports only crates"
-            ));
-            Ok(None)
-        }
-        answer => {
-            let context = || format!("cannot export `{name}`, which `--without {name}` leaves out");
-            let contents: BundleContents = parse(&answer.with_context(context)?)?;
-            Ok(Some(contents).filter(|it| !it.packages.is_empty() || !it.records.is_empty()))
-        }
-    }
+    let answer = api.get(&["upstreams", name, "bundle"]).query("since_ms", since_ms).await;
+    let context = || format!("cannot export `{name}`, which `--without {name}` leaves out");
+    let contents: BundleContents = parse(&answer.with_context(context)?)?;
+    Ok(Some(contents).filter(|it| !it.packages.is_empty() || !it.records.is_empty()))
 }
 
 async fn download(api: &Api, path: &[&str], query: &[(&str, String)]) -> anyhow::Result<Vec<u8>> {

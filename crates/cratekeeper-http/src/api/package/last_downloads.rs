@@ -5,7 +5,6 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{LastDownloads, MissingNode};
-use cratekeeper_cluster::QuestionError;
 use cratekeeper_domain::Timestamp;
 use cratekeeper_services::app::App;
 use http::Uri;
@@ -48,7 +47,7 @@ pub(crate) async fn show(
     let collected = app.downloads.collect_last(&app.cluster, &id).await?;
     let missing = collected.missing.into_iter().map(|it| MissingNode {
         node: it.node,
-        has_older_release: it.reason == QuestionError::OlderRelease,
+        has_older_release: false,
         known_until: it.known_until_ms.map(Timestamp),
     });
     Ok(Json(LastDownloads {
