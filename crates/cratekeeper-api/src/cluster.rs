@@ -9,8 +9,7 @@ use utoipa::ToSchema;
 pub struct ClusterStatus {
     /// `healthy`, `degraded` (it works, but needs attention), or `no majority` (the node that answers has no contact with a quorum of the
     /// voters).
-    #[schema(value_type = String, required = true)]
-    pub health: Option<String>,
+    pub health: String,
     /// What this means, and what to do.
     pub findings: Vec<String>,
     /// ID of the cluster, chosen when it was created.

@@ -40,12 +40,12 @@ pub(super) async fn run(command: ClusterCommand, api: &Api, output: Output) -> a
     match command {
         ClusterCommand::Status => {
             let answer = api.get(&["cluster"]).await?;
-            let mut health = None;
+            let mut health = String::new();
             print::answer_as(output, &answer, |status: ClusterStatus| {
                 show(&status);
                 health = status.health;
             })?;
-            if health.as_deref() == Some("no majority") {
+            if health == "no majority" {
                 return Err(NoMajority.into());
             }
         }
@@ -167,9 +167,7 @@ fn last_backup(backup: &LastBackup) -> String {
 }
 
 fn show(status: &ClusterStatus) {
-    if let Some(health) = &status.health {
-        line(format!("health    {health}"));
-    }
+    line(format!("health    {}", status.health));
     for finding in &status.findings {
         line(format!("          {finding}"));
     }

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::ensure;
 use clap::Subcommand;
 use cratekeeper_api::{Manifest, Package, PackageList, PackageSummary};
-use cratekeeper_domain::{Format, SearchQuery, format_size};
+use cratekeeper_domain::{SearchQuery, format_size};
 use prune::PruneArguments;
 use reqwest::Method;
 use selection::{OneVersion, Versions};

@@ -121,7 +121,6 @@ fn entries<'a>(package: &str, uses: impl Iterator<Item = (&'a str, Count)>, day:
         let variants: &[u64] = match (is_image(package), is_pulled, is_bulk) {
             (false, ..) | (true, true, false) => &[0],
             (true, false, _) => &[NOT_PULLED],
-            // Release 0.6.0 does not know the third entry.
             (true, true, true) => &[NOT_PULLED, PULLED_IN_BULK],
         };
         variants.iter().map(move |variant| entry(key ^ variant, day))

@@ -124,7 +124,7 @@ impl Release {
             status.as_ref().is_some_and(|status| {
                 let complete =
                     status.members.len() == pods.len() && pods.iter().all(|pod| pod.ready);
-                complete && status.health.as_deref() == Some("healthy")
+                complete && status.health == "healthy"
             })
         })
         .await;

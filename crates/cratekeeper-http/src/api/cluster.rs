@@ -169,7 +169,7 @@ fn status_to_api(
     at_risk: api::DataAtRisk,
 ) -> api::ClusterStatus {
     api::ClusterStatus {
-        health: Some(verdict.health.as_str().to_owned()),
+        health: verdict.health.as_str().to_owned(),
         findings: verdict.findings,
         cluster: status.cluster,
         history: status.history,

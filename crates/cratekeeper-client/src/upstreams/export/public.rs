@@ -137,7 +137,7 @@ impl Plan {
                 contents = contents_in_use(api, &name, 0).await?.unwrap_or(contents);
             }
             let lookups = stream::iter(&contents.packages).map(|listed| {
-                // Release 0.4 names the plugin list of a Maven group only after the first use of the group, which can be much later.
+                // Bundles of release 0.4 can lack the plugin list of a Maven group, which has no event.
                 let is_whole = is_first || (format == "maven" && listed.sequence == 0);
                 changes.package(api, &name, listed, if is_whole { 0 } else { since_ms })
             });
