@@ -7,8 +7,11 @@ use cratekeeper_domain::rejection::invalid;
 use cratekeeper_domain::{
     Condition, ContentDigest, Format, Pattern, Rejection, shown, split_at_colon,
 };
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::{Conditions, Rule, UpstreamList};
+
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_').remove(b':');
 
 /// What an exception or a denial is about: a version, all versions of a crate, or all crates with a prefix. Only the registry knows the format of an
 /// upstream, so it turns `crate` into `package` where that is necessary.
@@ -127,15 +130,7 @@ pub fn version_page(id: &str, version: &str) -> String {
         return format!("/mirrors/{upstream}?tab=rules");
     }
 
-    let encode = |byte: u8| {
-        if byte.is_ascii_alphanumeric() || b".-_:".contains(&byte) {
-            char::from(byte).to_string()
-        } else {
-            format!("%{byte:02X}")
-        }
-    };
-    let encoded: String = version.bytes().map(encode).collect();
-    format!("/upstream/{id}?version={encoded}")
+    format!("/upstream/{id}?version={}", utf8_percent_encode(version, ENCODED))
 }
 
 /// A rule compares `=latest` and `=v1.2.3` as texts, which only versions of some formats are.

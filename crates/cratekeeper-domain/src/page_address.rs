@@ -1,9 +1,18 @@
 //! Addresses of the pages of packages. Webhooks and lists for clients link to them, too.
 
-use std::fmt::Write;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::format::Format;
 use crate::name::PackageId;
+
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'/')
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~')
+    .remove(b'+')
+    .remove(b'@');
 
 /// Returns the address of the page of a package.
 pub fn package_page(id: &PackageId) -> String {
@@ -25,15 +34,7 @@ pub fn version_page(id: &PackageId, version: &str) -> String {
 
 /// Encodes a path for a URL. Slashes still separate its components.
 pub fn encode(path: &str) -> String {
-    let mut encoded = String::with_capacity(path.len());
-    for byte in path.bytes() {
-        if byte.is_ascii_alphanumeric() || b"/-._~+@".contains(&byte) {
-            encoded.push(char::from(byte));
-        } else {
-            let _ = write!(encoded, "%{byte:02X}");
-        }
-    }
-    encoded
+    utf8_percent_encode(path, ENCODED).to_string()
 }
 
 /// Encodes a value for a query, where `+` is a space.

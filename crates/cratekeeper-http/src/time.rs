@@ -1,22 +1,21 @@
 //! Times in headers and addresses.
 
+use std::time::{Duration, UNIX_EPOCH};
+
 use cratekeeper_domain::{Day, Rejection, Timestamp, shown};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc2822;
-use time::macros::format_description;
+
+/// The end of the year 9999. `httpdate` panics after it, and upstreams can name any time.
+const HTTP_DATE_MS_MAX: u64 = 253_402_300_799_999;
 
 /// Formats a time like `Tue, 22 Dec 2026 10:15:00 GMT`, for headers.
 pub(crate) fn http_date(time_ms: u64) -> String {
-    let format = format_description!(
-        "[weekday repr:short], [day] [month repr:short] [year] [hour]:[minute]:[second] GMT"
-    );
-    OffsetDateTime::from(Timestamp(time_ms)).format(format).unwrap_or_default()
+    httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_millis(time_ms.min(HTTP_DATE_MS_MAX)))
 }
 
-/// Parses what [`http_date`] returns.
+/// Parses the three formats of dates that HTTP allows.
 pub(crate) fn parse_http_date(text: &str) -> Option<u64> {
-    let time = OffsetDateTime::parse(text, &Rfc2822).ok()?;
-    (time >= OffsetDateTime::UNIX_EPOCH).then(|| Timestamp::from(time).whole_seconds().ms())
+    let time = httpdate::parse_http_date(text).ok()?;
+    Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs() * 1000)
 }
 
 /// Returns the last millisecond of a day such as `2026-12-01`, or of a time. Both must be in the past, because they could still change.
@@ -46,6 +45,8 @@ mod tests {
         let date = http_date(1_797_934_500_999);
         assert_eq!(date, "Tue, 22 Dec 2026 10:15:00 GMT");
         assert_eq!(parse_http_date(&date), Some(1_797_934_500_000));
+        assert_eq!(parse_http_date("Tue Dec 22 10:15:00 2026"), Some(1_797_934_500_000));
+        assert_eq!(http_date(u64::MAX), "Fri, 31 Dec 9999 23:59:59 GMT");
     }
 
     #[test]

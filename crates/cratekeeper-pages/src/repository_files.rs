@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use ammonia::Url;
 use cratekeeper_formats::contents::readme::LinkBase;
+use percent_encoding::percent_decode_str;
 
 use crate::addresses::encode;
 
@@ -129,22 +130,7 @@ fn addresses(repository: &str, revision: &str) -> Option<(Url, String)> {
 }
 
 fn decoded(path: &str) -> String {
-    let mut parts = path.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        let code = part.get(..2).and_then(|it| u8::from_str_radix(it, 16).ok());
-        match code {
-            Some(byte) => {
-                bytes.push(byte);
-                bytes.extend(&part.as_bytes()[2..]);
-            }
-            None => {
-                bytes.push(b'%');
-                bytes.extend(part.as_bytes());
-            }
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
+    percent_decode_str(path).decode_utf8_lossy().into_owned()
 }
 
 #[cfg(test)]

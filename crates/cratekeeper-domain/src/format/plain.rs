@@ -5,7 +5,7 @@ mod path;
 
 pub use own_path::{OwnPath, is_like_version};
 pub(crate) use path::canonical_pattern;
-pub use path::{canonical_path, file_name};
+pub use path::{ENCODED_IN_PATHS, canonical_path, file_name};
 
 use super::names::is_plain;
 use crate::limits::VERSION_CHARS_MAX;

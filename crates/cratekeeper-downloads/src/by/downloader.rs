@@ -3,7 +3,9 @@
 use std::fmt::{self, Write};
 
 use cratekeeper_domain::Login;
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 
+const ENCODED: &AsciiSet = &CONTROLS.add(b' ').add(b'%').add(b'?');
 /// Maximum length of the source of a job. Its issuer can choose any text.
 const SOURCE_CHARS_MAX: usize = 200;
 /// A client without a valid token of this registry, which can be any job. No login begins like this.
@@ -80,16 +82,6 @@ struct Encoding<W>(W);
 
 impl<W: Write> Write for Encoding<W> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        let is_plain = |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b'%' | b'?');
-        if text.bytes().all(is_plain) {
-            return self.0.write_str(text);
-        }
-        text.bytes().try_for_each(|byte| {
-            if is_plain(byte) {
-                self.0.write_char(byte.into())
-            } else {
-                write!(self.0, "%{byte:02X}")
-            }
-        })
+        utf8_percent_encode(text, ENCODED).try_for_each(|part| self.0.write_str(part))
     }
 }

@@ -1,6 +1,9 @@
 //! Decides which paths of an upstream of plain files never get other content.
 
+use cratekeeper_domain::format::plain::ENCODED_IN_PATHS;
 use cratekeeper_domain::{Format, shown};
+use percent_encoding::utf8_percent_encode;
+use regex::RegexSet;
 use url::Url;
 
 use crate::options::{InvalidOption, Options};
@@ -26,12 +29,12 @@ pub(crate) struct FixedPaths {
     pub(super) kind: Option<FileKind>,
     /// Whether the operator has listed all changing paths.
     pub(super) is_explicit: bool,
-    fixed: Vec<Glob>,
-    changing: Vec<Glob>,
+    fixed: Globs,
+    changing: Globs,
 }
 
-/// The parts of a pattern. `**` stands for any number of parts, and `*` for any text in one part.
-struct Glob(Vec<String>);
+/// Patterns for paths. `**` stands for any number of parts, and `*` for any text in one part.
+struct Globs(RegexSet);
 
 impl FileKind {
     const ALL: [FileKind; 4] = [Self::Apt, Self::Apk, Self::Rpm, Self::Rustup];
@@ -86,29 +89,34 @@ impl FixedPaths {
         let mut paths = FixedPaths {
             kind,
             is_explicit: !own.is_empty(),
-            fixed: Glob::parse_all(fixed)?,
-            changing: Glob::parse_all(changing)?,
+            fixed: Globs::parse(fixed)?,
+            changing: Globs::parse(changing)?,
         };
 
         // The index itself can be in a changing folder, such as GitHub's `releases/latest/download/`. The operator's patterns begin below it.
-        if own.is_empty() && Glob::any_matches(&paths.changing, index.path()) {
-            paths.fixed.clear();
+        if own.is_empty() && paths.changing.is_match(index.path()) {
+            paths.fixed = Globs(RegexSet::empty());
         }
         Ok(paths)
     }
 
     pub(super) fn contains(&self, path: &str) -> bool {
-        Glob::any_matches(&self.fixed, path) && !Glob::any_matches(&self.changing, path)
+        self.fixed.is_match(path) && !self.changing.is_match(path)
     }
 }
 
-impl Glob {
-    fn parse_all(patterns: &[&str]) -> Result<Vec<Glob>, InvalidOption> {
-        patterns.iter().map(|it| Glob::parse(it)).collect()
+impl Globs {
+    fn parse(patterns: &[&str]) -> Result<Globs, InvalidOption> {
+        let expressions: Vec<String> =
+            patterns.iter().copied().map(Globs::expression).collect::<Result<_, _>>()?;
+        let set = RegexSet::new(expressions).map_err(|error| {
+            InvalidOption::new("changing", format!("invalid patterns: {error}"))
+        })?;
+        Ok(Globs(set))
     }
 
-    /// A pattern without a slash matches in every folder.
-    fn parse(text: &str) -> Result<Glob, InvalidOption> {
+    /// Returns the regular expression for a pattern. A pattern without a slash matches in every folder.
+    fn expression(text: &str) -> Result<String, InvalidOption> {
         let is_part = |part: &str| {
             let has_stray_stars = part.contains("**") && part != "**";
             !(has_stray_stars || matches!(part, "" | "." | ".."))
@@ -122,51 +130,20 @@ impl Glob {
         }
 
         // Paths arrive in this spelling.
-        let encoded = String::from_iter(text.bytes().map(|byte| match byte {
-            _ if byte.is_ascii_alphanumeric() || b"._-+~/*".contains(&byte) => {
-                char::from(byte).to_string()
-            }
-            _ => format!("%{byte:02X}"),
-        }));
+        let literal =
+            |plain: &str| regex::escape(&utf8_percent_encode(plain, ENCODED_IN_PATHS).to_string());
         let folders = (!text.contains('/')).then_some("**");
-        let parts = folders.into_iter().chain(encoded.split('/'));
-        Ok(Glob(parts.map(str::to_owned).collect()))
+        let parts = folders.into_iter().chain(text.split('/')).map(|part| match part {
+            "**" => "(?:[^/]*/)*".to_owned(),
+            _ => Vec::from_iter(part.split('*').map(literal)).join("[^/]*") + "/",
+        });
+        Ok(format!("^{}$", String::from_iter(parts)))
     }
 
-    fn any_matches(globs: &[Glob], path: &str) -> bool {
-        let parts = Vec::from_iter(path.split('/'));
-        let fits = |pattern: &String, part: &&str| {
-            matches(pattern.as_bytes(), part.as_bytes(), |it| *it == b'*', u8::eq)
-        };
-        globs.iter().any(|glob| matches(&glob.0, &parts, |it| it == "**", fits))
+    /// Each part ends with a slash, so that `a/**` also matches `a`.
+    fn is_match(&self, path: &str) -> bool {
+        self.0.is_match(&format!("{path}/"))
     }
-}
-
-/// Matches a text with wildcards. After a mismatch, only the last wildcard grows, so no path takes more than quadratic time.
-fn matches<P, T>(
-    pattern: &[P],
-    text: &[T],
-    is_wildcard: impl Fn(&P) -> bool,
-    fits: impl Fn(&P, &T) -> bool,
-) -> bool {
-    let (mut in_pattern, mut in_text, mut retry) = (0, 0, None);
-    while let Some(next) = text.get(in_text) {
-        match (pattern.get(in_pattern), retry) {
-            (Some(expected), _) if is_wildcard(expected) => {
-                in_pattern += 1;
-                retry = Some((in_pattern, in_text + 1));
-            }
-            (Some(expected), _) if fits(expected, next) => {
-                (in_pattern, in_text) = (in_pattern + 1, in_text + 1);
-            }
-            (_, Some((after_wildcard, start))) => {
-                (in_pattern, in_text) = (after_wildcard, start);
-                retry = Some((after_wildcard, start + 1));
-            }
-            (_, None) => return false,
-        }
-    }
-    pattern[in_pattern..].iter().all(is_wildcard)
 }
 
 #[cfg(test)]

@@ -1,7 +1,13 @@
 //! The only spelling of the path of an upstream's file.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, percent_encode};
+
 use crate::limits::UPSTREAM_PATH_CHARS_MAX;
 use crate::rejection::{Rejection, invalid, shown};
+
+/// The bytes that a part of a canonical path contains only as `%XX`.
+pub const ENCODED_IN_PATHS: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'.').remove(b'_').remove(b'-').remove(b'+').remove(b'~');
 
 /// Decodes a path once, removes its empty parts and `.`, and writes all bytes except letters, digits and `. _ - + ~ /` as `%XX`. The result
 /// is its own canonical path. Rejects what could lead out of the upstream's directory, queries, and patterns.
@@ -12,6 +18,7 @@ pub fn canonical_path(path: &str) -> Result<String, Rejection> {
         return refuse("no query and no `*`");
     }
 
+    let decode = |bytes: &[u8]| Vec::from_iter(percent_decode(bytes));
     let mut parts = Vec::new();
     for part in path.split('/').map(|it| decode(it.as_bytes())) {
         // Some servers decode twice.
@@ -19,7 +26,7 @@ pub fn canonical_path(path: &str) -> Result<String, Rejection> {
             return refuse("no `..`, backslash, control character or encoded slash");
         }
         if !matches!(&*part, b"" | b".") {
-            parts.push(encode(&part));
+            parts.push(percent_encode(&part, ENCODED_IN_PATHS).to_string());
         }
     }
 
@@ -49,31 +56,6 @@ pub(crate) fn canonical_pattern(pattern: &str) -> Result<String, Rejection> {
 fn leads_out(part: &[u8]) -> bool {
     let is_refused = |byte: &u8| byte.is_ascii_control() || b"/\\".contains(byte);
     part == b".." || part.iter().any(is_refused)
-}
-
-/// Keeps a `%` that no two hexadecimal digits follow.
-fn decode(mut rest: &[u8]) -> Vec<u8> {
-    let mut decoded = Vec::with_capacity(rest.len());
-    while let Some(&first) = rest.first() {
-        let digits = rest.get(1..3).filter(|_| first == b'%');
-        let escaped = digits.and_then(|it| hex::decode(it).ok());
-        decoded.push(escaped.as_ref().map_or(first, |it| it[0]));
-        rest = &rest[if escaped.is_some() { 3 } else { 1 }..];
-    }
-    decoded
-}
-
-fn encode(part: &[u8]) -> String {
-    let mut encoded = String::with_capacity(part.len());
-    for &byte in part {
-        if byte.is_ascii_alphanumeric() || b"._-+~".contains(&byte) {
-            encoded.push(char::from(byte));
-        } else {
-            encoded.push('%');
-            encoded.push_str(&hex::encode_upper([byte]));
-        }
-    }
-    encoded
 }
 
 #[cfg(test)]
