@@ -14,10 +14,11 @@ pub mod metadata;
 mod needs;
 pub mod path;
 pub mod plugins;
-pub(crate) mod pom;
+mod pom;
 pub mod public;
 pub(crate) mod requirements;
 pub mod upload;
+pub(crate) mod xml;
 
 pub use completed::{could_choose, is_completed_by};
 pub use dependency::dependency_elements;

@@ -1,13 +1,14 @@
 //! What the server has to know about a POM: coordinates, a description, and which other files belong to it.
 
 use std::collections::BTreeMap;
+use std::mem::take;
 
 use cratekeeper_domain::limits::DESCRIPTION_CHARS_MAX;
-use cratekeeper_domain::{Rejection, decode_text, shown};
+use cratekeeper_domain::{Rejection, decode_unless_binary, shown};
 use serde::{Deserialize, Serialize};
-use xmlparser::{ElementEnd, Token, Tokenizer};
 
 use super::needs;
+use super::xml::{self, Node};
 use crate::about::{About, license, website};
 use crate::needs::{StoredNeed, stored};
 
@@ -21,8 +22,6 @@ const REPLACEMENTS_MAX: usize = 50;
 const DEPENDENCY: [&str; 3] = ["project", "dependencies", "dependency"];
 /// Maximum number of dependencies that are kept. Their properties take time to replace.
 const DEPENDENCIES_MAX: usize = 1_000;
-/// `#x10ffff;` is the longest one that is replaced.
-const ENTITY_BYTES_MAX: usize = 9;
 
 /// What a document needs to know about a POM. Events contain it, so each field can only get a default.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,46 +48,27 @@ pub(super) struct Pom {
 
 impl Pom {
     pub(super) fn parse(bytes: &[u8]) -> Result<Pom, Rejection> {
-        let text = decode_text(bytes).ok_or_else(|| invalid("it is a binary file"))?;
+        let text = decode_unless_binary(bytes).ok_or_else(|| invalid("it is a binary file"))?;
         let mut pom = Pom {
             texts: BTreeMap::new(),
             dependencies: Vec::new(),
             licenses: Vec::new(),
             has_gradle_module: false,
         };
-        let mut path: Vec<&str> = Vec::new();
-        let mut name = "";
-        let mut content = String::new();
-        for token in Tokenizer::from(text.trim_start()) {
-            match token.map_err(|error| invalid(&shown(&error.to_string())))? {
-                Token::ElementStart { local, .. } => name = local.as_str(),
-                Token::ElementEnd { end, .. } => match end {
-                    ElementEnd::Open => {
-                        path.push(name);
-                        content.clear();
-                        if path == DEPENDENCY {
-                            pom.dependencies.truncate(DEPENDENCIES_MAX - 1);
-                            pom.dependencies.push(BTreeMap::new());
-                        }
-                    }
-                    ElementEnd::Close(..) => {
-                        pom.keep(&path, &content);
-                        path.pop();
-                        content.clear();
-                    }
-                    ElementEnd::Empty => {}
-                },
-                Token::Text { text } => content.push_str(&unescaped(text.as_str())),
-                Token::Cdata { text, .. } => content.push_str(text.as_str()),
-                Token::Comment { text, .. } => {
-                    pom.has_gradle_module |= text.as_str().contains(GRADLE_MARK);
-                }
-                _ => {}
+        let mut dependency = BTreeMap::new();
+        let walked = xml::walk(&text, |node| match node {
+            Node::Comment(comment) => pom.has_gradle_module |= comment.contains(GRADLE_MARK),
+            Node::Element([parents @ .., name], content) if *parents == DEPENDENCY => {
+                dependency.insert((*name).to_owned(), content.to_owned());
             }
-        }
-        if !path.is_empty() {
-            return Err(invalid("it ends too early"));
-        }
+            Node::Element(path, _) if *path == DEPENDENCY && !dependency.is_empty() => {
+                pom.dependencies.truncate(DEPENDENCIES_MAX - 1);
+                pom.dependencies.push(take(&mut dependency));
+            }
+            Node::Element(path, content) => pom.keep(path, content),
+        });
+        walked.map_err(|reason| invalid(&shown(&reason)))?;
+
         if !pom.texts.contains_key("artifactId") {
             return Err(invalid("it has no artifactId"));
         }
@@ -97,23 +77,17 @@ impl Pom {
 
     fn keep(&mut self, path: &[&str], content: &str) {
         let key = match path {
+            ["project", "properties", name] => format!("properties.{name}"),
+            _ if content.is_empty() => return,
             ["project", name] => (*name).to_owned(),
-            ["project", parent @ ("parent" | "properties" | "scm"), name] => {
-                format!("{parent}.{name}")
-            }
+            ["project", parent @ ("parent" | "scm"), name] => format!("{parent}.{name}"),
             ["project", "licenses", "license", "name"] => {
-                self.licenses.push(content.trim().to_owned());
-                return;
-            }
-            [parents @ .., name] if *parents == DEPENDENCY => {
-                if let Some(dependency) = self.dependencies.last_mut() {
-                    dependency.insert((*name).to_owned(), content.trim().to_owned());
-                }
+                self.licenses.push(content.to_owned());
                 return;
             }
             _ => return,
         };
-        self.texts.insert(key, content.trim().to_owned());
+        self.texts.insert(key, content.to_owned());
     }
 
     /// Returns the text of an element. A POM inherits its group and version.
@@ -206,34 +180,6 @@ impl Pom {
     }
 }
 
-/// Replaces the entities of XML. Others stay, because they only occur in descriptions.
-pub(crate) fn unescaped(text: &str) -> String {
-    let mut unescaped = String::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((before, after)) = rest.split_once('&') {
-        unescaped.push_str(before);
-        let end = after.bytes().take(ENTITY_BYTES_MAX).position(|b| b == b';');
-        let entity = end.and_then(|end| {
-            let c = match &after[..end] {
-                "amp" => '&',
-                "lt" => '<',
-                "gt" => '>',
-                "quot" => '"',
-                "apos" => '\'',
-                entity => char::from_u32(match entity.strip_prefix("#x") {
-                    Some(hex) => u32::from_str_radix(hex, 16).ok()?,
-                    None => entity.strip_prefix('#')?.parse().ok()?,
-                })?,
-            };
-            Some((c, &after[end + 1..]))
-        });
-        let (c, after) = entity.unwrap_or(('&', after));
-        unescaped.push(c);
-        rest = after;
-    }
-    unescaped + rest
-}
-
 /// Returns what a POM says about the artifact to people. What it inherits is unknown.
 pub(super) fn about(pom: &[u8]) -> About {
     Pom::parse(pom).map_or_else(|_| About::default(), |pom| pom.about())
@@ -273,6 +219,19 @@ mod tests {
         assert_eq!(child.facts().packaging, "jar");
         let with_property = pom("<version>${revision}</version>");
         assert_eq!(with_property.check(&[("version", &["1.0"])]), Ok(()));
+    }
+
+    #[test]
+    fn both_spellings_of_an_empty_element_mean_the_same() {
+        for content in [
+            "<packaging/><properties><a/></properties><dependencies><dependency/></dependencies>",
+            "<packaging></packaging><properties><a></a></properties>",
+        ] {
+            let read = pom(content);
+            assert_eq!(read.facts().packaging, "jar");
+            assert_eq!(read.resolved("1${a}"), "1");
+            assert!(read.dependencies.is_empty());
+        }
     }
 
     #[test]
@@ -324,13 +283,14 @@ mod tests {
     }
 
     #[test]
-    fn a_pom_can_have_any_encoding() {
+    fn a_pom_is_read_in_its_declared_encoding() {
         let text = "<?xml version=\"1.0\" encoding=\"ISO-8859-1\"?>\r\n<!-- do_not_remove: published-with-gradle-metadata -->
             <project><artifactId>kit</artifactId><packaging>aar</packaging><description>M\u{fc}ller</description></project>";
         let latin: Vec<u8> = text.chars().map(|c| c as u8).collect();
         let utf_16 = "\u{feff}".chars().chain(text.chars());
         let utf_16: Vec<u8> = utf_16.flat_map(|c| (c as u16).to_le_bytes()).collect();
-        for bytes in [text.as_bytes(), &latin, &utf_16] {
+        let utf_8 = text.replace("ISO-8859-1", "UTF-8");
+        for bytes in [utf_8.as_bytes(), &latin, &utf_16] {
             let pom = Pom::parse(bytes).unwrap();
             assert_eq!(pom.description(), "M\u{fc}ller");
             let facts = serde_json::to_string(&pom.facts()).unwrap();

@@ -5,14 +5,12 @@ use std::collections::BTreeMap;
 
 use cratekeeper_domain::{PackageFile, PackageVersion, UNNAMED_BUILD};
 use serde_json::Value;
-use xmlparser::{ElementEnd, Token, Tokenizer};
 
 use super::completion::is_completion;
 use super::file_name::without_build;
-use super::pom::unescaped;
+use super::xml::{self, Node};
 use crate::requirements::{Role, Statements, UNCLEAR};
 
-const DEPTH_MAX: usize = 200;
 const COORDINATES: [&str; 4] = ["groupId", "artifactId", "version", "scope"];
 
 /// Returns whether a requirement names one version, and is no range of Maven or Gradle.
@@ -64,31 +62,21 @@ pub(crate) fn begin<'a>(
 
 /// Reads each element that has coordinates, wherever it is. So this also finds what the configuration of a plugin names.
 pub(crate) fn read_pom(text: &str, to: &mut Statements) -> Option<()> {
-    let mut path: Vec<&str> = Vec::new();
-    let mut children: Vec<BTreeMap<&str, String>> = Vec::new();
-    let mut content = String::new();
-    for token in Tokenizer::from(text.trim_start()) {
-        match token.ok()? {
-            Token::ElementStart { .. } if path.len() == DEPTH_MAX => return None,
-            Token::ElementStart { local, .. } => {
-                path.push(local.as_str());
-                children.push(BTreeMap::new());
-                content.clear();
-            }
-            Token::ElementEnd { end, .. } if end != ElementEnd::Open => {
-                add_element(&path, &children.pop()?, content.trim(), to);
-                let name = path.pop()?;
-                if let Some(outer) = children.last_mut().filter(|_| COORDINATES.contains(&name)) {
-                    outer.insert(name, content.trim().to_owned());
-                }
-                content.clear();
-            }
-            Token::Text { text } => content.push_str(&unescaped(text.as_str())),
-            Token::Cdata { text, .. } => content.push_str(text.as_str()),
-            _ => {}
+    // The coordinates that each open element has so far.
+    let mut open: Vec<BTreeMap<&str, String>> = Vec::new();
+    let walked = xml::walk(text, |node| {
+        let Node::Element(path, content) = node else {
+            return;
+        };
+        open.resize_with(path.len(), BTreeMap::new);
+        add_element(path, &open.pop().unwrap_or_default(), content, to);
+
+        let coordinate = COORDINATES.into_iter().find(|name| path.ends_with(&[*name]));
+        if let Some((outer, name)) = open.last_mut().zip(coordinate) {
+            outer.insert(name, content.to_owned());
         }
-    }
-    path.is_empty().then_some(())
+    });
+    walked.ok()
 }
 
 fn add_element(path: &[&str], children: &BTreeMap<&str, String>, text: &str, to: &mut Statements) {

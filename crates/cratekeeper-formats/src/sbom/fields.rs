@@ -7,7 +7,7 @@ use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visit
 use xmlparser::{ElementEnd, Token, Tokenizer};
 
 use super::invalid;
-use crate::maven::pom::unescaped;
+use crate::maven::xml::unescaped;
 
 /// Maximum depth of XML. serde_json has the same limit.
 const DEPTH_MAX: usize = 128;

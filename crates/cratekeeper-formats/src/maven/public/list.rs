@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use cratekeeper_domain::{MavenOrder, Rejection, decode_text};
-use xmlparser::{ElementEnd, Token, Tokenizer};
+use cratekeeper_domain::{MavenOrder, Rejection, decode_unless_binary};
 
 use super::{coordinates, is_plain, is_release};
 use crate::maven::document::Document;
 use crate::maven::plugins::write_plugins;
+use crate::maven::xml::{Node, walk};
 use crate::public::{AvailabilityMap, Inventory, InventoryVersion, invalid};
 
 /// Notes that have the names of their elements. Clients choose these versions if a project names none.
@@ -18,14 +18,12 @@ const PLUGINS: &str = "plugins";
 /// The largest public group has about 150.
 const PLUGINS_MAX: usize = 5_000;
 const TEXT_BYTES_MAX: usize = 200;
-/// Lists need 5.
-const DEPTH_MAX: usize = 32;
 
 /// Reads an answer of the upstream. Leaves out snapshots, and what cannot be part of a path.
 pub fn read(_name: &str, answer: &[u8]) -> Result<Inventory, Rejection> {
-    let xml = decode_text(answer).ok_or_else(|| invalid("it is a binary file"))?;
+    let xml = decode_unless_binary(answer).ok_or_else(|| invalid("it is a binary file"))?;
     let mut list = Inventory::default();
-    let (mut plugins, mut plugin) = (BTreeSet::new(), ("", ""));
+    let (mut plugins, mut plugin) = (BTreeSet::new(), (String::new(), String::new()));
     visit_elements(&xml, |path, text| match *path {
         ["plugins", "plugin"] => {
             let (artifact, prefix) = std::mem::take(&mut plugin);
@@ -34,8 +32,8 @@ pub fn read(_name: &str, answer: &[u8]) -> Result<Inventory, Rejection> {
             }
         }
         _ if !is_plain(text) || text.len() > TEXT_BYTES_MAX => {}
-        ["plugins", "plugin", "artifactId"] => plugin.0 = text,
-        ["plugins", "plugin", "prefix"] => plugin.1 = text,
+        ["plugins", "plugin", "artifactId"] => plugin.0 = text.to_owned(),
+        ["plugins", "plugin", "prefix"] => plugin.1 = text.to_owned(),
         ["versioning", "versions", "version"] if is_release(text) => {
             list.versions.push(InventoryVersion::new(text));
         }
@@ -52,41 +50,22 @@ pub fn read(_name: &str, answer: &[u8]) -> Result<Inventory, Rejection> {
 }
 
 /// Calls `visit` at the end of each element inside `<metadata>`, with its path from there and its text.
-fn visit_elements<'a>(
-    xml: &'a str,
-    mut visit: impl FnMut(&[&'a str], &'a str),
-) -> Result<(), Rejection> {
-    let (mut path, mut name, mut content) = (Vec::new(), "", "");
-    for token in Tokenizer::from(xml.trim_start()) {
-        match token.map_err(invalid)? {
-            Token::ElementStart { local, .. } => name = local.as_str(),
-            Token::ElementEnd { .. } if path.is_empty() && name != "metadata" => {
-                return Err(invalid("it is not a list of a Maven repository"));
-            }
-            Token::ElementEnd { end, .. } => {
-                match end {
-                    ElementEnd::Open if path.len() == DEPTH_MAX => {
-                        return Err(invalid("its elements are nested too deeply"));
-                    }
-                    ElementEnd::Open => path.push(name),
-                    ElementEnd::Close(..) => {
-                        visit(path.get(1..).unwrap_or_default(), content);
-                        path.pop();
-                    }
-                    ElementEnd::Empty => {}
-                }
-                if path.is_empty() {
-                    return Ok(());
-                }
-                content = "";
-            }
-            Token::Text { text } | Token::Cdata { text, .. } if content.is_empty() => {
-                content = text.as_str().trim();
-            }
-            _ => {}
+fn visit_elements(xml: &str, mut visit: impl FnMut(&[&str], &str)) -> Result<(), Rejection> {
+    let (mut is_other, mut is_complete) = (false, false);
+    let walked = walk(xml, |node| match node {
+        Node::Element(["metadata", path @ ..], text) => {
+            is_complete |= path.is_empty();
+            visit(path, text);
         }
+        Node::Element(..) => is_other = true,
+        Node::Comment(_) => {}
+    });
+    match walked {
+        // Clients get a new list, so text after this one does no harm.
+        _ if is_complete => Ok(()),
+        Err(reason) if !is_other => Err(invalid(reason)),
+        _ => Err(invalid("it is not a list of a Maven repository")),
     }
-    Err(invalid("it ends too early"))
 }
 
 /// Renders the list for clients, without refused versions.
