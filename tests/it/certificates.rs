@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{
     Authority, BEFORE_FALLBACK, CertificateFiles, Client, Cluster, Leaf, NO_TOKEN, Node, Package,
-    Setup, figure, wait_for, wait_until, wait_until_within,
+    Scratch, Setup, figure, wait_for, wait_until, wait_until_within,
 };
 use reqwest::{Method, Version};
 use serde_json::json;
@@ -484,6 +484,33 @@ async fn replacing_certificates_under_load_fails_no_request() {
     figure("seconds for all changes", begun.elapsed().as_secs());
 
     left_behind(&cluster, &installed, &old).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_chain_joined_without_a_line_break_keeps_its_intermediate() {
+    let (scratch, root) = (Scratch::new(), Authority::new("root"));
+    let files = CertificateFiles::in_directory(&scratch.path().join("http"));
+    let issue = |name: &str| {
+        let intermediate = root.intermediate(name);
+        files.issue(&Leaf::of("127.0.0.1"), &intermediate);
+        let leaf = fs::read_to_string(&files.certificate).expect("it is there");
+        let chain = format!("{}{}", leaf.trim_end(), intermediate.pem.trim_end());
+        fs::write(&files.certificate, chain).expect("it can be written");
+    };
+
+    issue("first");
+    let cluster = Setup::nodes(1)
+        .start_in_with(scratch, |cluster| cluster.nodes[0].secure(&files, &root.pem))
+        .await;
+    let first = certificates(&cluster, &root.pem).await.pop();
+
+    issue("renewed");
+    wait_until("a client that knows only the root accepts the renewed chain", async || {
+        let client = Client::trusting(&cluster.nodes[0].url(), NO_TOKEN, &root.pem);
+        let answer = client.try_send(Method::GET, "/index/config.json", None, &[]).await;
+        answer.is_ok_and(|it| it.certificate != first)
+    })
+    .await;
 }
 
 /// Returns the certificate that each node presents to a new client.

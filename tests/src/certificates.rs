@@ -19,15 +19,26 @@ pub struct Authority {
 
 impl Authority {
     pub fn new(name: &str) -> Authority {
-        let key = KeyPair::generate().expect("a key");
-        let mut params = CertificateParams::default();
-        let mut subject = DistinguishedName::new();
-        subject.push(DnType::CommonName, name);
-        params.distinguished_name = subject;
-        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let (params, key) = authority_named(name);
         let certificate = params.self_signed(&key).expect("a certificate");
         Authority { pem: certificate.pem(), issuer: Issuer::new(params, key) }
     }
+
+    /// Returns an authority that this one has signed.
+    pub fn intermediate(&self, name: &str) -> Authority {
+        let (params, key) = authority_named(name);
+        let certificate = params.signed_by(&key, &self.issuer).expect("a certificate");
+        Authority { pem: certificate.pem(), issuer: Issuer::new(params, key) }
+    }
+}
+
+fn authority_named(name: &str) -> (CertificateParams, KeyPair) {
+    let mut params = CertificateParams::default();
+    let mut subject = DistinguishedName::new();
+    subject.push(DnType::CommonName, name);
+    params.distinguished_name = subject;
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    (params, KeyPair::generate().expect("a key"))
 }
 
 /// The contents of a leaf certificate. By default it is valid for one day, for both servers and clients.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use cratekeeper_base::CaCertificates;
-use cratekeeper_domain::{Format, tidy_pem};
+use cratekeeper_domain::Format;
 use cratekeeper_formats::client_settings::{
     CRATES_IO, Client, ClientSettings, Registry, Setting, Value,
 };
@@ -16,6 +16,7 @@ pub(crate) use self::access::CargoAccess;
 use crate::client::{
     CargoFiles, Definition, REGISTRIES, SOURCES, cargo_variable, is_alike, is_same_url,
 };
+use crate::text_file::read_text_lossy;
 
 pub(crate) const PROVIDER: &str = "credential-provider";
 /// cargo's provider for tokens in its variables and files.
@@ -164,6 +165,5 @@ pub(crate) fn read_authorities(
 }
 
 fn read_pem(file: &Path) -> anyhow::Result<String> {
-    let pem = std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
-    Ok(String::from_utf8_lossy(&tidy_pem(&pem)).into_owned())
+    read_text_lossy(file).with_context(|| format!("cannot read {}", file.display()))
 }

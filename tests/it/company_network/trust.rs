@@ -243,7 +243,7 @@ async fn the_config_commands_lead_to_the_one_key() {
     let written = init("ca.cer").ok().await;
     assert!(written.contains("[node]\nca_file = \"/"), "{written}");
     let refused = init("ca.key").fails().await;
-    assert!(refused.contains("only a private key") && refused.contains(KEY), "{refused}");
+    assert!(refused.contains("contains no PEM certificate") && refused.contains(KEY), "{refused}");
 
     let guessed = Cli::new("config check --set tarballs.ca_file=ca.cer").fails().await;
     assert!(guessed.contains("Did you mean \"node.ca_file\"?"), "{guessed}");

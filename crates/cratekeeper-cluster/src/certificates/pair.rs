@@ -3,11 +3,10 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use cratekeeper_domain::tidy_pem;
+use cratekeeper_base::{PemError, PemFile};
 use rustls::RootCertStore;
 use rustls::crypto::CryptoProvider;
 use rustls::sign::CertifiedKey;
-use rustls_pki_types::pem::{self, PemObject};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 
 use super::facts::CertificateFacts;
@@ -29,18 +28,14 @@ impl Pair {
             .ok_or_else(|| format!("`{}` contains no PEM certificate", certificate.0.display()))?;
         let facts = CertificateFacts::read(first)
             .map_err(|why| format!("the certificate `{}`: {why}", certificate.0.display()))?;
-        let text = tidy_pem(key.1);
-        let private = PrivateKeyDer::from_pem_slice(&text).map_err(|error| {
-            let why = malformed(&text, &error);
-            format!("`{}` contains no usable PEM private key: {why}", key.0.display())
-        })?;
-        let key = CertifiedKey::from_der(chain, private, &algorithms()).map_err(|error| {
-            format!(
-                "the certificate `{}` and the key `{}` do not match: {error}",
-                certificate.0.display(),
-                key.0.display()
-            )
-        })?;
+        let key =
+            CertifiedKey::from_der(chain, private_key(key)?, &algorithms()).map_err(|error| {
+                format!(
+                    "the certificate `{}` and the key `{}` do not match: {error}",
+                    certificate.0.display(),
+                    key.0.display()
+                )
+            })?;
         Ok(Pair { key: Arc::new(key), facts: Arc::new(facts) })
     }
 }
@@ -65,24 +60,18 @@ pub(crate) fn authorities(bundle: (&Path, &[u8])) -> Result<Arc<RootCertStore>, 
 }
 
 fn certificates(file: (&Path, &[u8])) -> Result<Vec<CertificateDer<'static>>, String> {
-    let text = tidy_pem(file.1);
-    CertificateDer::pem_slice_iter(&text).collect::<Result<_, _>>().map_err(|error| {
-        let why = malformed(&text, &error);
-        format!("`{}` is not a valid PEM file: {why}", file.0.display())
-    })
+    let blocks = PemFile::parse(file.1)
+        .map_err(|error| format!("`{}` is not a valid PEM file: {error}", file.0.display()))?;
+    Ok(blocks.objects())
 }
 
-/// Explains why PEM cannot be parsed. The library's own text is not used, because it can contain the private key.
-fn malformed(text: &[u8], error: &pem::Error) -> &'static str {
-    if text.windows(9).any(|part| part == b"ENCRYPTED") {
-        return "it is encrypted. Remove its password, for example with `openssl pkey`";
-    }
-    match error {
-        pem::Error::NoItemsFound => "no line begins one",
-        pem::Error::MissingSectionEnd { .. } | pem::Error::IllegalSectionStart { .. } => {
-            "line breaks or a last line are missing. Copy the file again"
-        }
-        _ => "its content is corrupt. Copy the file again",
+fn private_key(file: (&Path, &[u8])) -> Result<PrivateKeyDer<'static>, String> {
+    let missing = format!("`{}` contains no usable PEM private key", file.0.display());
+    let blocks = PemFile::parse(file.1).map_err(|error| format!("{missing}: {error}"))?;
+    match blocks.objects::<PrivateKeyDer<'static>>().into_iter().next() {
+        Some(key) => Ok(key),
+        None if blocks.has_encrypted_key() => Err(format!("{missing}: {}", PemError::Encrypted)),
+        None => Err(format!("{missing}: no line begins one")),
     }
 }
 
@@ -91,6 +80,23 @@ mod tests {
     use rcgen::{CertifiedKey, generate_simple_self_signed};
 
     use super::*;
+
+    #[test]
+    fn a_chain_is_read_completely_or_refused() {
+        let [leaf, issuer] =
+            ["leaf", "issuer"].map(|name| generate_simple_self_signed([name.to_owned()]).unwrap());
+        let key = leaf.signing_key.serialize_pem();
+        let chain = |text: &str| {
+            let certificate = (Path::new("a.crt"), text.as_bytes());
+            let pair = Pair::parse(certificate, (Path::new("a.key"), key.as_bytes()));
+            pair.map(|it| it.key.cert.clone())
+        };
+        let joined = format!("{}{}", leaf.cert.pem().trim_end(), issuer.cert.pem());
+
+        assert_eq!(chain(&joined), Ok(vec![leaf.cert.der().clone(), issuer.cert.der().clone()]));
+        let error = chain(&joined[..joined.len() - 100]).unwrap_err();
+        assert!(error.contains("a block is incomplete"), "{error}");
+    }
 
     #[test]
     fn errors_about_a_private_key_never_contain_it() {
@@ -104,11 +110,11 @@ mod tests {
         let indented = format!("\u{feff}{}", key.replace('\n', "\r\n  "));
         assert_eq!(parse(&certificate, &indented), Ok(()));
 
-        let joined = key.replace('\n', "");
+        let cut = key[..100].to_owned();
         let encrypted = key.replace("PRIVATE", "ENCRYPTED PRIVATE");
         for (certificate, key, expected) in [
-            (&certificate, &joined, "line breaks or a last line are missing. Copy the file again"),
-            (&joined, &key, "line breaks or a last line are missing. Copy the file again"),
+            (&certificate, &cut, "a block is incomplete or corrupt. Copy the file again"),
+            (&cut, &key, "a block is incomplete or corrupt. Copy the file again"),
             (
                 &certificate,
                 &encrypted,

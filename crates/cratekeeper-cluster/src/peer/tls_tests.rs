@@ -335,6 +335,24 @@ async fn authorities_can_be_replaced_through_a_bundle_of_both() {
 }
 
 #[tokio::test]
+async fn a_bundle_joined_without_line_breaks_keeps_every_authority() {
+    let [first, old, new] = ["first", "old", "new"].map(Authority::new);
+    let joined = |last: &Authority| format!("{}{}", first.pem.trim_end(), last.pem.trim_end());
+    let here = Files::new(&Leaf::good(SERVER), &old, &joined(&old));
+    let there = Files::new(&Leaf::good(CLIENT), &old, &joined(&old));
+    let (server, client) = (here.load(SERVER), there.load(CLIENT));
+    let served = serve(Some(server.clone())).await;
+    let dialer = Dialer::new(Some(client.clone()));
+    assert_eq!(hello(&dialer, &served).await.as_deref(), Ok("volume"));
+
+    for (files, host, certificates) in [(&here, SERVER, &server), (&there, CLIENT, &client)] {
+        files.write(&Leaf::good(host), &new, &joined(&new));
+        certificates.take(&read(&files.tls)).unwrap();
+    }
+    assert_eq!(hello(&dialer, &served).await.as_deref(), Ok("volume"));
+}
+
+#[tokio::test]
 async fn invalid_certificate_files_are_not_loaded() {
     let ours = Authority::new("ours");
     let files = Files::new(&Leaf::good(SERVER), &ours, &ours.pem);
@@ -421,6 +439,7 @@ impl Pair {
         stamp.put(append.metadata_mut());
         let mut snapshot = tonic::Request::new(futures::stream::empty::<pb::SnapshotPart>());
         stamp.put(snapshot.metadata_mut());
+        let commands = stamped(&stamp, futures::stream::empty::<pb::NumberedCommand>());
         vec![
             client.append(append).await.map(drop),
             client.snapshot(snapshot).await.map(drop),
@@ -430,7 +449,7 @@ impl Pair {
                 .transfer_leader(stamped(&stamp, pb::TransferLeaderRequest::default()))
                 .await
                 .map(drop),
-            client.execute(stamped(&stamp, pb::ExecuteRequest::default())).await.map(drop),
+            client.commands(commands).await.map(drop),
             client.read_index(stamped(&stamp, pb::ReadIndexRequest::default())).await.map(drop),
             client.status(stamped(&stamp, pb::StatusRequest::default())).await.map(drop),
             client.remove(stamped(&stamp, pb::RemoveRequest::default())).await.map(drop),
@@ -480,7 +499,6 @@ async fn a_removed_node_is_refused_and_cannot_join_again() {
         incarnation: pair.second.incarnation.clone(),
         name: "node-1".into(),
         address: format!("{CLIENT}:8081"),
-        state_format: crate::store::STATE_FORMAT,
         feature_level_max: Some(cratekeeper_domain::NEWEST_LEVEL),
         ..pb::JoinRequest::default()
     };
