@@ -113,8 +113,7 @@ fn read(path: &Path) -> anyhow::Result<RetentionRules> {
         "cannot read {name}: it is larger than {}. Name a file with rules",
         format_size(FILE_BYTES_MAX as u64)
     );
-    let text = decode_text(&bytes)
-        .with_context(|| format!("cannot read {name}: it is not text. Save it as UTF-8"))?;
+    let text = decode_text(&bytes).with_context(|| format!("cannot read {name}"))?;
 
     let rules = rules_file::parse(&text).map_err(|mistake| {
         let before = text.get(..mistake.offset).unwrap_or_default();

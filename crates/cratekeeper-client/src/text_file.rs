@@ -3,11 +3,16 @@
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use cratekeeper_domain::decode_text;
+use cratekeeper_domain::{decode_lossy, decode_text};
 
 pub fn read_text(file: &Path) -> io::Result<String> {
     let text = decode_text(&std::fs::read(file)?);
-    text.ok_or_else(|| io::Error::new(ErrorKind::InvalidData, "it is not text. Save it as UTF-8"))
+    text.map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
+}
+
+/// Reads the settings of another program, to search them. That program tolerates a comment in Latin-1, so it must not hide a setting here.
+pub fn read_text_lossy(file: &Path) -> io::Result<String> {
+    Ok(decode_lossy(&std::fs::read(file)?).replace("\r\n", "\n"))
 }
 
 /// Returns the line of an error, counted from 0, and its text.

@@ -75,7 +75,7 @@ fn content(file: &Path) -> anyhow::Result<String> {
     let mut bytes = Vec::new();
     source.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)?;
     ensure!(bytes.len() as u64 <= FILE_BYTES_MAX, "it is larger than 16 MiB; split it");
-    decode_text(&bytes).context("it is not text. Save it as UTF-8 text or CSV")
+    Ok(decode_text(&bytes)?)
 }
 
 fn understand(content: &str) -> anyhow::Result<ParsedList> {

@@ -1,10 +1,21 @@
 //! Text in files that people save with any editor.
 
-/// Characters of Windows-1252 from 0x80 to 0x9f. Its other characters are those of Latin-1.
-const WINDOWS_1252: [char; 32] = [
-    '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8d}', 'Ž', '\u{8f}',
-    '\u{90}', '‘', '’', '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
-];
+use std::borrow::Cow;
+
+use encoding_rs::{Encoding, UTF_8};
+use xmlparser::{Token, Tokenizer};
+
+/// An XML declaration with all its attributes needs about 60.
+const DECLARATION_BYTES_MAX: usize = 256;
+
+/// Why a file cannot be read as text. No message quotes the file, because it can contain secrets.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum TextError {
+    #[error("it is not text. Save it as UTF-8")]
+    Binary,
+    #[error("line {line} is not valid {encoding}. Save the file as UTF-8")]
+    Malformed { line: usize, encoding: &'static str },
+}
 
 /// Returns true if a file contains control characters that text does not.
 pub fn is_binary(bytes: &[u8]) -> bool {
@@ -18,70 +29,88 @@ pub fn is_hidden(letter: char) -> bool {
         '\u{61c}' | '\u{180e}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')
 }
 
-/// Returns the text of a file, or `None` if it is binary. Text is UTF-8, or UTF-16 with a byte order mark, or else Windows-1252. Lines end
-/// with `\n`.
-pub fn decode_text(bytes: &[u8]) -> Option<String> {
-    let text = match bytes {
-        [0xef, 0xbb, 0xbf, text @ ..] => String::from_utf8_lossy(text).into_owned(),
-        [0xff, 0xfe, text @ ..] => utf_16(text, u16::from_le_bytes),
-        [0xfe, 0xff, text @ ..] => utf_16(text, u16::from_be_bytes),
-        _ if is_binary(bytes) => return None,
-        _ => match std::str::from_utf8(bytes) {
-            Ok(text) => text.to_owned(),
-            Err(_) => bytes.iter().copied().map(windows_1252).collect(),
-        },
-    };
-    Some(text.replace("\r\n", "\n"))
-}
-
-/// Returns a PEM file as parsers need it: in ASCII, and without the indentation that copies from YAML have.
-pub fn tidy_pem(bytes: &[u8]) -> Vec<u8> {
-    let Some(text) = decode_text(bytes) else {
-        return bytes.to_vec();
-    };
-    let lines: Vec<&str> = text.lines().map(str::trim).collect();
-    lines.join("\n").into_bytes()
-}
-
-fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> String {
-    let pairs = bytes.chunks_exact(2);
-    let units: Vec<u16> = pairs.map(|pair| unit([pair[0], pair[1]])).collect();
-    String::from_utf16_lossy(&units)
-}
-
-fn windows_1252(byte: u8) -> char {
-    match byte {
-        0x80..=0x9f => WINDOWS_1252[usize::from(byte - 0x80)],
-        _ => char::from(byte),
+/// Returns the text of a user's file. It is UTF-8, unless a byte order mark or an XML declaration names another encoding. Lines end with `\n`.
+pub fn decode_text(bytes: &[u8]) -> Result<String, TextError> {
+    let (text, encoding, has_errors) = declared_encoding(bytes).unwrap_or(UTF_8).decode(bytes);
+    if is_binary(text.as_bytes()) {
+        return Err(TextError::Binary);
     }
+    if has_errors {
+        let before = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
+        let line = before.split('\n').count();
+        return Err(TextError::Malformed { line, encoding: encoding.name() });
+    }
+    Ok(text.replace("\r\n", "\n"))
+}
+
+/// Like [`decode_text`], for a file that the user cannot correct, such as one in a package. Invalid bytes become U+FFFD.
+pub fn decode_unless_binary(bytes: &[u8]) -> Option<String> {
+    let is_text = Encoding::for_bom(bytes).is_some() || !is_binary(bytes);
+    is_text.then(|| decode_lossy(bytes).replace("\r\n", "\n"))
+}
+
+/// Decodes any bytes, and removes a byte order mark. Invalid bytes become U+FFFD. Valid UTF-8 is borrowed.
+pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
+    declared_encoding(bytes).unwrap_or(UTF_8).decode(bytes).0
+}
+
+fn declared_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
+    let start = String::from_utf8_lossy(&bytes[..bytes.len().min(DECLARATION_BYTES_MAX)]);
+    let first = Tokenizer::from(start.trim_start()).next()?.ok()?;
+    let Token::Declaration { encoding: Some(label), .. } = first else {
+        return None;
+    };
+    // .NET declares UTF-16 in text that is then saved as UTF-8. Real UTF-16 has a byte order mark.
+    Encoding::for_label(label.as_str().as_bytes()).map(Encoding::output_encoding)
 }
 
 #[cfg(test)]
 mod tests {
+    use insta::assert_snapshot;
+
     use super::*;
 
     #[test]
-    fn text_is_read_in_every_common_encoding() {
+    fn a_byte_order_mark_selects_the_encoding() {
         for bytes in [
             "„Ja“\n".as_bytes(),
             "\u{feff}„Ja“\r\n".as_bytes(),
-            b"\x84Ja\x93\r\n",
             b"\xff\xfe\x1e\x20J\0a\0\x1c\x20\n\0",
             b"\xfe\xff\x20\x1e\0J\0a\x20\x1c\0\n",
         ] {
-            assert_eq!(decode_text(bytes).as_deref(), Some("„Ja“\n"), "{bytes:?}");
+            assert_eq!(decode_text(bytes).as_deref(), Ok("„Ja“\n"), "{bytes:?}");
+            assert_eq!(decode_unless_binary(bytes).as_deref(), Some("„Ja“\n"), "{bytes:?}");
         }
-        assert_eq!(decode_text(b"\x89PNG\r\n\x1a\n\0\0"), None);
-        assert_eq!(decode_text(b"").as_deref(), Some(""));
+        assert_eq!(decode_text(b"").as_deref(), Ok(""));
     }
 
     #[test]
-    fn pem_files_can_be_indented_and_begin_with_a_byte_order_mark() {
-        let tidy = b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----";
-        let saved =
-            "\u{feff}  -----BEGIN CERTIFICATE-----\r\n  AAAA \r\n  -----END CERTIFICATE-----\r\n";
-        assert_eq!(tidy_pem(saved.as_bytes()), tidy);
-        assert_eq!(tidy_pem(tidy), tidy);
-        assert_eq!(tidy_pem(b"\x30\x82\0"), b"\x30\x82\0");
+    fn xml_is_read_in_its_declared_encoding() {
+        for (label, content, expected) in [
+            ("ISO-8859-1", &b"B\xfcro"[..], "Büro"),
+            ("windows-1251", &b"\xc4\xe0"[..], "Да"),
+            ("utf-16", "Büro".as_bytes(), "Büro"),
+            ("unknown", "Büro".as_bytes(), "Büro"),
+        ] {
+            let start = format!("<?xml version='1.0' encoding='{label}'?><a>");
+            let bytes = [start.as_bytes(), content].concat();
+            assert_eq!(decode_text(&bytes), Ok(format!("{start}{expected}")));
+            assert_eq!(decode_unless_binary(&bytes), Some(format!("{start}{expected}")));
+        }
+    }
+
+    #[test]
+    fn other_bytes_in_a_users_file_are_an_error() {
+        let error = |bytes: &[u8]| decode_text(bytes).unwrap_err().to_string();
+        assert_snapshot!(error(b"a\r\nB\xfcro"), @"line 2 is not valid UTF-8. Save the file as UTF-8");
+        assert_snapshot!(error(b"\xef\xbb\xbfB\xfcro"), @"line 1 is not valid UTF-8. Save the file as UTF-8");
+        assert_snapshot!(error(b"\xff\xfea\0b"), @"line 1 is not valid UTF-16LE. Save the file as UTF-8");
+        assert_snapshot!(error(b"a\0b\0"), @"it is not text. Save it as UTF-8");
+    }
+
+    #[test]
+    fn a_file_in_a_package_stays_readable_in_any_encoding() {
+        assert_eq!(decode_unless_binary(b"B\xfcro\r\n").as_deref(), Some("B\u{fffd}ro\n"));
+        assert_eq!(decode_unless_binary(b"\x89PNG\r\n\x1a\n\0\0"), None);
     }
 }

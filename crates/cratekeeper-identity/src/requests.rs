@@ -182,8 +182,8 @@ pub(crate) async fn read_secret(file: &Path) -> Result<String, IdentityFault> {
         Err(error) => return misconfigured(format!("cannot read {file_name}: {error}")),
     };
     match decode_text(&bytes) {
-        Some(text) if text.trim().is_empty() => misconfigured(format!("{file_name} is empty")),
-        Some(text) => Ok(text.trim().to_owned()),
-        None => misconfigured(format!("{file_name} is not a text file")),
+        Ok(text) if text.trim().is_empty() => misconfigured(format!("{file_name} is empty")),
+        Ok(text) => Ok(text.trim().to_owned()),
+        Err(error) => misconfigured(format!("cannot read {file_name}: {error}")),
     }
 }

@@ -7,7 +7,7 @@ use std::fmt::Write;
 
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{
-    FileContent, FolderEntry, PackageEntry, decode_text, format_size, is_hidden,
+    FileContent, FolderEntry, PackageEntry, decode_unless_binary, format_size, is_hidden,
 };
 pub use downloads::FileRow;
 use maud::{Markup, PreEscaped, html};
@@ -163,7 +163,7 @@ impl CodePage<'_> {
                 return (only_size, image);
             }
             FileContent::Download => None,
-            FileContent::Bytes(bytes) => decode_text(bytes),
+            FileContent::Bytes(bytes) => decode_unless_binary(bytes),
         };
         let Some(text) = text.filter(|text| text.lines().count() <= LINES_MAX) else {
             let offer = html! {

@@ -11,7 +11,7 @@ mod tests;
 use std::sync::Arc;
 
 use blocks::{Block, blocks, definitions};
-use cratekeeper_domain::{Changelog, PackageId, decode_text};
+use cratekeeper_domain::{Changelog, PackageId, decode_unless_binary};
 use headline::headline;
 use maud::{Markup, PreEscaped, html};
 use outline::{Line, outline};
@@ -50,7 +50,7 @@ impl News {
     /// Returns what the first of these changelogs says that knows the version.
     pub fn find(changelogs: &[Changelog], scope: &NewsScope) -> Option<News> {
         changelogs.iter().find_map(|Changelog { path, content }| {
-            let text = decode_text(content)?;
+            let text = decode_unless_binary(content)?;
             let lines = outline(&text);
             let found = sections(&lines, &scope.version, scope.since.as_deref());
             let limits = scope.since.as_ref().map_or(ON_OVERVIEW, |_| ON_COMPARISON);

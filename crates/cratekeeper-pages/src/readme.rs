@@ -11,7 +11,7 @@ mod prepared;
 use std::sync::Arc;
 
 use ammonia::Builder;
-use cratekeeper_domain::decode_text;
+use cratekeeper_domain::decode_unless_binary;
 use finished::finish;
 use links::{ID_PREFIX, Links};
 use markdown::{Markdown, TASK};
@@ -39,7 +39,7 @@ impl Readme {
     /// Converts the file at `path` of a version. Markdown becomes HTML, and other text stays as it is. Without `version`, the files have no pages, so
     /// relative links become text.
     pub fn new(version: Option<&VersionUrl>, path: &str, bytes: &[u8]) -> Readme {
-        let text = decode_text(bytes).unwrap_or_default();
+        let text = decode_unless_binary(bytes).unwrap_or_default();
         if text.trim().is_empty() {
             return Readme::Missing;
         }

@@ -488,11 +488,12 @@ pub(crate) fn is_not_public(error: &reqwest::Error) -> bool {
 
 /// Returns the text of a token file, without spaces around it.
 async fn read_token(file: &Path) -> Result<String, Fault> {
-    let text = tokio::fs::read(file).await.map_err(|error| {
-        let file_name = file.display();
-        Fault::Unusable(format!("cannot read the token file {file_name}: {error}"))
-    })?;
-    Ok(decode_text(&text).unwrap_or_default().trim().to_owned())
+    let unreadable = |cause: String| {
+        Fault::Unusable(format!("cannot read the token file {}: {cause}", file.display()))
+    };
+    let bytes = tokio::fs::read(file).await.map_err(|error| unreadable(error.to_string()))?;
+    let text = decode_text(&bytes).map_err(|error| unreadable(error.to_string()))?;
+    Ok(text.trim().to_owned())
 }
 
 /// Returns the value of the header for the line in a token file.

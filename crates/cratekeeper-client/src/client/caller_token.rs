@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use cratekeeper_domain::decode_lossy;
 
 use super::cargo_files::CargoFiles;
 use super::cargo_login::CargoToken;
@@ -85,7 +86,8 @@ fn passed(file: Option<&Path>) -> anyhow::Result<Option<String>> {
 
 /// Returns the token in a text, or `None` if the text is empty. Editors on Windows begin files with a byte order mark.
 pub(crate) fn token_in(text: &str) -> anyhow::Result<Option<String>> {
-    let token = text.trim_start_matches('\u{feff}').trim();
+    let decoded = decode_lossy(text.as_bytes());
+    let token = decoded.trim();
     let is_token = token.chars().all(|letter| letter.is_ascii_graphic() || letter == ' ');
     ensure!(is_token, "it contains another character or a line break");
     Ok(Some(token.to_owned()).filter(|token| !token.is_empty()))

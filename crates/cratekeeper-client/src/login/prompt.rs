@@ -41,7 +41,7 @@ fn read(source: impl Read) -> anyhow::Result<String> {
     let mut bytes = Vec::new();
     let count = source.take(INPUT_BYTES_MAX).read_to_end(&mut bytes)?;
     ensure!((count as u64) < INPUT_BYTES_MAX, "it is too long");
-    decode_text(&bytes).context("it is not text")
+    Ok(decode_text(&bytes)?)
 }
 
 fn ask(page: &str, may_open: bool) -> anyhow::Result<String> {

@@ -102,7 +102,7 @@ fn append(path: &Path, lines: &str) -> io::Result<()> {
 
 fn entries(text: &str, file: &Path) -> anyhow::Result<Vec<Entry>> {
     let mut entries = Vec::new();
-    for (line, number) in text.trim_start_matches('\u{feff}').lines().zip(1..) {
+    for (line, number) in text.lines().zip(1..) {
         match serde_json::from_str::<Entry>(line) {
             Ok(entry) if WithdrawalId::parse(&entry.withdrawal).is_ok() => entries.push(entry),
             // A run that could not finish its line has changed nothing.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use cratekeeper_formats::client_settings::Client;
 
 use crate::client::CargoFiles;
-use crate::text_file::read_text;
+use crate::text_file::read_text_lossy;
 
 /// Maximum number of folders that are searched downward. The nearest come first.
 const FOLDERS_MAX: usize = 5000;
@@ -39,7 +39,7 @@ impl Projects {
     pub(crate) fn files(&self, names: &[&str]) -> Vec<(PathBuf, String)> {
         let folders = self.folders.iter();
         let files = folders.flat_map(|folder| names.iter().map(|name| folder.join(name)));
-        let with_text = |file: PathBuf| read_text(&file).ok().map(|text| (file, text));
+        let with_text = |file: PathBuf| read_text_lossy(&file).ok().map(|text| (file, text));
         files.filter_map(with_text).collect()
     }
 

@@ -16,6 +16,7 @@ use crate::limits::{
 use crate::mirror::public_advisory::{Severity, of_vector, seconds};
 use crate::name::{CanonicalName, CrateName};
 use crate::rejection::{Rejection, invalid, shown};
+use crate::text_file::decode_lossy;
 
 /// The part of an advisory that rules and audits need.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -222,8 +223,7 @@ impl Head {
 
 /// Returns the block of TOML at the beginning of a file.
 fn front_matter(file: &str) -> Option<&str> {
-    let file = file.trim_start_matches('\u{feff}').trim_start();
-    let (toml, _) = file.strip_prefix("```toml")?.split_once("\n```")?;
+    let (toml, _) = file.trim_start().strip_prefix("```toml")?.split_once("\n```")?;
     Some(toml.trim_end())
 }
 
@@ -259,7 +259,7 @@ impl AdvisoryList {
 
     /// Adds the file of the advisory `id`.
     pub fn add(&mut self, id: &str, file: &[u8]) {
-        match Advisory::parse(&String::from_utf8_lossy(file)) {
+        match Advisory::parse(&decode_lossy(file)) {
             Ok(Some(advisory)) => {
                 self.found.insert(advisory.id.clone(), advisory);
             }
@@ -399,7 +399,9 @@ patched = []
     #[test]
     fn files_with_other_line_breaks_and_a_byte_order_mark_are_read() {
         let file = format!("\u{feff}{}", ARRAYREF.replace('\n', "\r\n"));
-        assert_eq!(parsed(&file), parsed(ARRAYREF));
+        let (mut list, expected) = (AdvisoryList::default(), parsed(ARRAYREF));
+        list.add(&expected.id, file.as_bytes());
+        assert_eq!(list.found.get(&expected.id), Some(&expected));
     }
 
     #[test]

@@ -11,7 +11,8 @@ use cratekeeper_domain::limits::{
     COMPARED_PATHS_MAX, COMPARISON_TIME_MAX, LISTED_DIFF_BYTES_MAX, MANIFEST_BYTES_MAX,
 };
 use cratekeeper_domain::{
-    BuildFacts, ChangedFile, FileChange, FileContent, FileDiff, Format, TextDiff, decode_text,
+    BuildFacts, ChangedFile, FileChange, FileContent, FileDiff, Format, TextDiff,
+    decode_unless_binary,
 };
 use sha2::{Digest, Sha256};
 
@@ -55,7 +56,8 @@ pub fn compare_contents(before: Option<FileContent>, after: Option<FileContent>)
 }
 
 fn compare(before: &[u8], after: &[u8], time_max: Duration) -> FileDiff {
-    let Some((before, after)) = decode_text(before).zip(decode_text(after)) else {
+    let Some((before, after)) = decode_unless_binary(before).zip(decode_unless_binary(after))
+    else {
         return FileDiff::Binary;
     };
     let is_long = |text: &str| text.bytes().filter(|it| *it == b'\n').count() > COMPARED_LINES_MAX;

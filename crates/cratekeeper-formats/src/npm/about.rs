@@ -1,6 +1,6 @@
 //! What a `package.json` says about the package to people.
 
-use cratekeeper_domain::decode_text;
+use cratekeeper_domain::decode_unless_binary;
 use serde_json::Value;
 
 use super::manifest::INSTALL_SCRIPTS;
@@ -8,7 +8,7 @@ use crate::about::{About, license, website};
 
 /// Returns what is known. Values that no one can use are ignored, as by npm.
 pub(super) fn about(package_json: &[u8]) -> About {
-    let text = decode_text(package_json).unwrap_or_default();
+    let text = decode_unless_binary(package_json).unwrap_or_default();
     let manifest: Value = serde_json::from_str(&text).unwrap_or_default();
     About {
         license: named(&manifest["license"], "type").and_then(license),
@@ -20,14 +20,14 @@ pub(super) fn about(package_json: &[u8]) -> About {
 
 /// Returns the folder of the package in its repository, if the package names it.
 pub(super) fn folder(package_json: &[u8]) -> Option<String> {
-    let text = decode_text(package_json)?;
+    let text = decode_unless_binary(package_json)?;
     let manifest: Value = serde_json::from_str(&text).ok()?;
     Some(manifest["repository"]["directory"].as_str()?.to_owned())
 }
 
 /// Returns the commands that package managers run when they install the package, such as `postinstall: node setup.js`.
 pub(super) fn install_scripts(package_json: &[u8]) -> Option<String> {
-    let text = decode_text(package_json)?;
+    let text = decode_unless_binary(package_json)?;
     let manifest: Value = serde_json::from_str(&text).ok()?;
     let scripts = INSTALL_SCRIPTS.iter().filter_map(|name| {
         let command = manifest["scripts"][name].as_str()?;

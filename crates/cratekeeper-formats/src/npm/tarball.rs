@@ -4,7 +4,7 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use cratekeeper_domain::limits::MANIFEST_BYTES_MAX;
 use cratekeeper_domain::rejection::{invalid, too_large};
-use cratekeeper_domain::{Rejection, decode_text, shown};
+use cratekeeper_domain::{Rejection, decode_unless_binary, shown};
 use flate2::bufread::GzDecoder;
 
 use crate::archive::paths::Paths;
@@ -51,7 +51,7 @@ pub(super) fn read(tarball: impl Read, tarball_bytes: u64) -> Result<Contents, R
         return invalid("the tarball has no package.json; pack it again with your package manager");
     }
     contents.bytes += manifest.len() as u64;
-    match decode_text(&manifest) {
+    match decode_unless_binary(&manifest) {
         Some(text) => contents.package_json = text,
         None => return invalid("the package.json in the tarball is not a text"),
     }

@@ -2,6 +2,7 @@
 
 use std::io::{self, Read, Seek};
 
+use cratekeeper_domain::decode_lossy;
 use flate2::read::GzDecoder;
 use rawzip::{RECOMMENDED_BUFFER_SIZE, ZipArchive};
 
@@ -48,9 +49,9 @@ pub fn seems_complete(
 
 /// Returns whether a file begins like a web page or a message, although its name promises something else.
 fn is_unexpected_page(name: &str, beginning: &[u8], is_html: bool) -> bool {
-    let text = String::from_utf8_lossy(beginning).to_ascii_lowercase();
+    let text = decode_lossy(beginning).to_ascii_lowercase();
 
-    let mut rest = text.trim_start_matches('\u{feff}').trim_start();
+    let mut rest = text.trim_start();
     while let Some((_, after)) = match rest {
         _ if rest.starts_with("<!--") => rest.split_once("-->"),
         _ if rest.starts_with("<?xml") => rest.split_once("?>"),

@@ -1,6 +1,6 @@
 //! What the metadata of a package says about it to people.
 
-use cratekeeper_domain::decode_text;
+use cratekeeper_domain::decode_unless_binary;
 
 use super::metadata::{header, headers};
 use crate::about::{About, license, website};
@@ -10,7 +10,7 @@ const LICENSE_CLASSIFIER: &str = "License :: OSI Approved :: ";
 
 /// Returns what is known from a file `METADATA` or `PKG-INFO`.
 pub(super) fn about(metadata: &[u8]) -> About {
-    let text = decode_text(metadata).unwrap_or_default();
+    let text = decode_unless_binary(metadata).unwrap_or_default();
     let all = |name: &'static str| headers(&text, name);
     // Each has a label, as in `Source Code, https://git.example.com/acme/kit`.
     let labeled = |labels: &[&str]| {

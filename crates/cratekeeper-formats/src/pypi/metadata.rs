@@ -20,9 +20,8 @@ pub(super) struct Metadata {
 impl Metadata {
     /// `path` is that of the file with this text.
     pub(super) fn parse(path: &str, bytes: &[u8]) -> Result<Metadata, Rejection> {
-        let Some(text) = decode_text(bytes) else {
-            return invalid(format!("`{path}` is not a text file"));
-        };
+        let text = decode_text(bytes)
+            .map_err(|error| Rejection::invalid(format!("cannot read `{path}`: {error}")))?;
         let field = |name: &str| -> Result<String, Rejection> {
             match header(&text, name) {
                 Some(value) => Ok(value),
@@ -105,10 +104,6 @@ mod tests {
                 "pypi:kit 1.0 [a long line] []",
             ),
             (
-                b"Name: kit\nVersion: 1.0\nSummary: M\xfcnchen",
-                "pypi:kit 1.0 [München] []",
-            ),
-            (
                 "\u{feff}Name: kit\nVersion: 1.0\nSummary: München".as_bytes(),
                 "pypi:kit 1.0 [München] []",
             ),
@@ -127,6 +122,7 @@ mod tests {
         assert_snapshot!(read(b"Name:\nVersion: 1.0"), @"`PKG-INFO` has no field `Name`; build the package with `uv build` or `python -m build`");
         assert_snapshot!(read(b"Name: kit\nVersion: one"), @"invalid version `one`: expected one such as `1.0`, `2.0rc1` or `1.0.post1`, as PEP 440 says");
         assert_snapshot!(read(b"Name: a kit\nVersion: 1.0"), @"invalid name `a kit` of a Python package: expected a name such as `acme-kit`");
-        assert_snapshot!(read(b"PK\x03\x04\0\0\0"), @"`PKG-INFO` is not a text file");
+        assert_snapshot!(read(b"PK\x03\x04\0\0\0"), @"cannot read `PKG-INFO`: it is not text. Save it as UTF-8");
+        assert_snapshot!(read(b"Name: kit\nVersion: 1.0\nSummary: M\xfcnchen"), @"cannot read `PKG-INFO`: line 3 is not valid UTF-8. Save the file as UTF-8");
     }
 }

@@ -1,6 +1,6 @@
 //! The readme of a package, which its metadata contains as the description.
 
-use cratekeeper_domain::decode_text;
+use cratekeeper_domain::decode_unless_binary;
 
 use super::metadata::header;
 
@@ -17,7 +17,7 @@ pub(super) struct Readme {
 impl Readme {
     /// Returns the readme in a file `METADATA` or `PKG-INFO`, if there is one.
     pub(super) fn parse(metadata: &[u8]) -> Option<Readme> {
-        let all = decode_text(metadata)?;
+        let all = decode_unless_binary(metadata)?;
         let mut lines = all.split_inclusive('\n');
         let header_bytes = |bytes, line: &str| bytes + line.len();
         // A line of spaces belongs to a description in the header.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{Read, Seek};
 
 use cratekeeper_domain::limits::POM_BYTES_MAX;
-use cratekeeper_domain::{Checksum, Format, PackageFile, PackageVersion, decode_text, shown};
+use cratekeeper_domain::{Checksum, Format, PackageFile, PackageVersion, decode_lossy, shown};
 use serde::{Deserialize, Serialize};
 
 use crate::{go, maven, needs, npm, pypi};
@@ -92,7 +92,7 @@ impl Statements {
         let mut bytes = Vec::new();
         let mut beginning = content.take(POM_BYTES_MAX + 1);
         let size = beginning.read_to_end(&mut bytes).ok()?;
-        let text = decode_text(&bytes).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into());
+        let text = decode_lossy(&bytes).replace("\r\n", "\n");
         if size as u64 <= POM_BYTES_MAX && parser(&text, self).is_some() {
             return Some(());
         }

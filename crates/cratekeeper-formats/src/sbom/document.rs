@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
-use cratekeeper_domain::{Rejection, decode_text};
+use cratekeeper_domain::{Rejection, TextError, decode_text};
 
 use super::cyclonedx::{
     HAS_DOUBTS_PROPERTY, LOCAL_CRATE_PROPERTY, PROGRAMS_PROPERTY, WITHOUT_URL_PROPERTY,
@@ -19,7 +19,7 @@ const ENTRIES_MAX: usize = 3 * SBOM_PACKAGES_MAX;
 const ALL_LICENSES_MAX: usize = 2 * ENTRIES_MAX;
 const EXPECTED: &str = "expected CycloneDX as JSON or XML, or SPDX 2 as JSON";
 
-/// Reads an SBOM in UTF-8, UTF-16 or Windows-1252.
+/// Reads an SBOM in an encoding that [`decode_text`] accepts.
 pub fn read(bytes: &[u8]) -> Result<Sbom, Rejection> {
     read_scan(bytes, &BTreeMap::new())
 }
@@ -33,8 +33,11 @@ pub fn read_scan(bytes: &[u8], maintainers: &BTreeMap<String, String>) -> Result
     if bytes.starts_with(b"\x1f\x8b") || bytes.starts_with(b"PK\x03\x04") {
         return Err(other("compressed"));
     }
-    let text = decode_text(bytes).ok_or_else(|| other("not text"))?;
-    let content = text.trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
+    let text = decode_text(bytes).map_err(|error| match error {
+        TextError::Binary => other("not text"),
+        TextError::Malformed { .. } => invalid(error),
+    })?;
+    let content = text.trim_start();
 
     let mut document = Document::default();
     let mut receiver = |path: &str, value: Option<&str>| document.receive(path, value);

@@ -94,10 +94,12 @@ fn xml_and_json_give_the_same_list_in_every_encoding() {
         <purl> pkg:deb/debian/a@1?distro=debian-12&amp;upstream=b </purl></component></components></bom>";
     let marked = format!("\u{feff}{xml}");
     let utf_16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let latin_1 = xml.chars().map(|c| c as u8).collect();
+    let in_latin_1 = |text: &str| Vec::from_iter(text.chars().map(|c| c as u8));
+    let latin_1 = in_latin_1(&xml.replace("?>", " encoding=\"ISO-8859-1\"?>"));
     for bytes in [Vec::from(xml), marked.into_bytes(), utf_16, latin_1] {
         assert_eq!(read(&bytes).unwrap(), expected);
     }
+    insta::assert_snapshot!(refusal(&in_latin_1(xml)), @"invalid SBOM: line 3 is not valid UTF-8. Save the file as UTF-8");
     assert!(refusal(xml.trim_end_matches("</bom>").as_bytes()).contains("ends inside of `bom`"));
 }
 

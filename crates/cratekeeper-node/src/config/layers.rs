@@ -644,9 +644,8 @@ mod tests {
     }
 
     #[test]
-    fn a_file_can_have_every_common_encoding() {
+    fn a_file_is_utf_8_or_has_a_byte_order_mark() {
         let text = "[node]\r\nname = \"Büro\"\r\n[http]\r\n";
-        let windows_1252 = b"[node]\r\nname = \"B\xfcro\"\r\n[http]\r\n".to_vec();
         let utf_16 = |text: &str| -> Vec<u8> {
             let units = "\u{feff}".encode_utf16().chain(text.encode_utf16());
             units.flat_map(u16::to_le_bytes).collect()
@@ -657,15 +656,18 @@ mod tests {
             std::fs::write(&file, bytes).expect("a temporary file");
             load(&Sources::of_file(&file))
         };
-        for bytes in [windows_1252, utf_16(text), format!("\u{feff}{text}").into_bytes()] {
+        for bytes in [utf_16(text), format!("\u{feff}{text}").into_bytes()] {
             let config = load(&bytes).expect("a good configuration");
             let shown = toml_text(&config).expect("a configuration can be shown");
             assert!(shown.contains("name = \"Büro\""), "{shown}");
         }
-        for bytes in [utf_16("secret_access_key = SESAME"), b"# B\xfcro\nSESAME".to_vec()] {
+        for (bytes, cause) in [
+            (utf_16("secret_access_key = SESAME"), "is not valid TOML"),
+            (b"SESAME\n# B\xfcro".to_vec(), "line 2 is not valid UTF-8. Save the file as UTF-8"),
+        ] {
             let error = load(&bytes).expect_err("a wrong configuration");
             let error = format!("{error:#}");
-            assert!(error.contains("is not valid TOML"), "{error}");
+            assert!(error.contains(cause), "{error}");
             assert!(!error.contains("SESAME"), "{error}");
         }
     }

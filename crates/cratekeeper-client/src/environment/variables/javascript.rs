@@ -7,7 +7,7 @@ use cratekeeper_formats::client_settings::{Client, Value};
 use super::{FileSettings, Variables};
 use crate::client::CallerToken;
 use crate::probes::is_installed;
-use crate::text_file::read_text;
+use crate::text_file::read_text_lossy;
 use crate::user_settings::CREDENTIALS;
 
 impl Variables<'_> {
@@ -28,7 +28,7 @@ impl Variables<'_> {
             self.replace(&["YARN_REGISTRY"], url);
 
             let own = self.locations.home().join(".yarnrc");
-            let of_user = read_text(&own).ok().map(|text| (own, text));
+            let of_user = read_text_lossy(&own).ok().map(|text| (own, text));
             for (file, text) in self.projects.files(&[".yarnrc"]).into_iter().chain(of_user) {
                 let is_other = |line: &str| line.starts_with("registry") && !line.contains(url);
                 if text.lines().any(is_other) {
@@ -47,7 +47,7 @@ impl Variables<'_> {
         };
         let own = self.locations.path(needs.file);
         let mut files = self.projects.files(&[".yarnrc.yml"]);
-        files.extend(read_text(&own).ok().map(|text| (own, text)));
+        files.extend(read_text_lossy(&own).ok().map(|text| (own, text)));
 
         let obstacle = self.why_yarn_gets_no_token(&files, url);
         if let Some(token) = needs.secret().filter(|_| obstacle.is_none()) {

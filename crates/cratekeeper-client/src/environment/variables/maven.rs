@@ -8,7 +8,7 @@ use cratekeeper_formats::client_settings::Client;
 use super::{FileSettings, Variables, parent, text_of};
 use crate::environment::overlay::{link, link_missing};
 use crate::environment::shell::Shell;
-use crate::text_file::read_text;
+use crate::text_file::read_text_lossy;
 
 impl Variables<'_> {
     /// Only Maven 3.9 and later have a variable for arguments.
@@ -35,7 +35,7 @@ impl Variables<'_> {
             value.is_some_and(|it| !it.contains("MAVEN_OPTS"))
         };
         for file in [self.locations.home().join(".mavenrc"), PathBuf::from("/etc/mavenrc")] {
-            if read_text(&file).is_ok_and(|text| text.lines().any(replaces)) {
+            if read_text_lossy(&file).is_ok_and(|text| text.lines().any(replaces)) {
                 self.note_bypass("Maven", "MAVEN_OPTS", &file);
             }
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, ensure};
 use bytes::Bytes;
 use cratekeeper_base::{CaCertificates, is_tls_error, with_causes};
-use cratekeeper_domain::{Format, shown};
+use cratekeeper_domain::{Format, decode_lossy, shown};
 use cratekeeper_upstream::{
     Audience, Fault, OldRequest, OldResponse, Options, Postponement, Upstream, retry_after,
 };
@@ -313,8 +313,8 @@ async fn whole(mut answer: OldResponse) -> Result<Answer, Fault> {
 
 /// Returns whether these bytes begin a web page.
 pub(super) fn is_html(body: &[u8]) -> bool {
-    let start = String::from_utf8_lossy(&body[..body.len().min(1024)]).to_ascii_lowercase();
-    let text = start.trim_start_matches('\u{feff}').trim_start();
+    let start = decode_lossy(&body[..body.len().min(1024)]).to_ascii_lowercase();
+    let text = start.trim_start();
     // A POM can contain `<header>` or `<format>`.
     let tags = ["<!doctype html", "<html", "<head>", "<body", "<form "];
     text.starts_with('<') && tags.iter().any(|tag| text.contains(tag))
@@ -322,7 +322,7 @@ pub(super) fn is_html(body: &[u8]) -> bool {
 
 fn asks_for_password(body: &[u8]) -> bool {
     is_html(body) && {
-        let text = String::from_utf8_lossy(body).to_ascii_lowercase();
+        let text = decode_lossy(body).to_ascii_lowercase();
         let fields = ["type=\"password\"", "type='password'", "type=password"];
         fields.iter().any(|field| text.contains(field))
     }

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use cratekeeper_domain::Rejection;
 use cratekeeper_domain::limits::PUBLIC_FILE_NAME_CHARS_MAX;
+use cratekeeper_domain::{Rejection, decode_lossy};
 use hex::FromHex;
 
 use super::{coordinates, folder, is_plain, is_release};
@@ -53,12 +53,12 @@ pub fn pom_name(package: &str, version: &str) -> String {
 
 /// Reads the file with one of the [`CHECKSUM_ENDINGS`]. Returns `None` if it has no hash, as some from before 2010.
 pub fn read_checksum(ending: &str, content: &[u8]) -> Result<Option<Integrity>, Rejection> {
-    let text = String::from_utf8_lossy(content);
+    let text = decode_lossy(content);
     if text.contains('<') {
         return Err(invalid("a checksum file contains a web page"));
     }
     // Some programs write the name of the file before or after the hash.
-    let mut words = text.split(|c: char| c.is_whitespace() || "=\u{feff}".contains(c));
+    let mut words = text.split(|c: char| c.is_whitespace() || c == '=');
     Ok(words.find_map(|word| match ending {
         ".sha1" => FromHex::from_hex(word).ok().map(Integrity::Sha1),
         ".sha256" => FromHex::from_hex(word).ok().map(Integrity::Sha256),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt;
 
 use cratekeeper_domain::limits::{PUBLIC_TAGS_MAX, TAG_CHARS_MAX, UPSTREAM_VERSIONS_MAX};
-use cratekeeper_domain::{Rejection, parse_rfc3339};
+use cratekeeper_domain::{Rejection, decode_lossy, parse_rfc3339};
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 
 use super::entry::Entry;
@@ -38,9 +38,10 @@ pub struct PublicDocument<'a> {
 
 /// Reads the document of the package `name`. Leaves out versions that no client can install, so that they do not spoil the others.
 pub fn read<'a>(name: &'a str, json: &'a [u8]) -> Result<PublicDocument<'a>, Rejection> {
-    let decoded = std::str::from_utf8(json).map_err(invalid)?;
-    let without_mark = decoded.trim_start_matches('\u{feff}');
-    let Outline { versions, fields } = serde_json::from_str(without_mark).map_err(invalid)?;
+    let Cow::Borrowed(decoded) = decode_lossy(json) else {
+        return Err(invalid("it is not UTF-8"));
+    };
+    let Outline { versions, fields } = serde_json::from_str(decoded).map_err(invalid)?;
     if let Some(other) = fields.text("name").filter(|other| other != name) {
         return Err(invalid(format!("it is about `{other}`")));
     }

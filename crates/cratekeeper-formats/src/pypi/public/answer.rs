@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use cratekeeper_domain::limits::{PUBLIC_FILES_MAX, PUBLIC_URL_BYTES_MAX, REASON_CHARS_MAX};
-use cratekeeper_domain::{PythonVersion, Rejection};
+use cratekeeper_domain::{PythonVersion, Rejection, decode_lossy};
 use percent_encoding::percent_decode_str;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
@@ -74,8 +74,8 @@ pub fn read(name: &str, bytes: &[u8], url: &str) -> Result<Project, Rejection> {
 }
 
 pub(super) fn split(name: &str, bytes: &[u8]) -> Result<Answer, Rejection> {
-    let decoded = String::from_utf8_lossy(bytes);
-    let text = decoded.trim_start_matches('\u{feff}').trim_start();
+    let decoded = decode_lossy(bytes);
+    let text = decoded.trim_start();
     if text.starts_with('{') { json::read(name, text) } else { html::read(name, text) }
 }
 

@@ -3,7 +3,7 @@
 use std::io::{Read, Seek};
 
 use cratekeeper_domain::limits::{DESCRIPTION_CHARS_MAX, FILE_NAME_CHARS_MAX};
-use cratekeeper_domain::{Rejection, decode_text};
+use cratekeeper_domain::{Rejection, decode_unless_binary};
 
 use super::{Facts, Found, METADATA_ENDING, open_zip, unpack_tar, unpack_zip};
 use crate::archive::Arrival;
@@ -38,7 +38,7 @@ pub(crate) fn validate(
     file: impl Read + Seek,
 ) -> Result<ValidatedFile, Rejection> {
     let found = find_metadata(name, file)?;
-    let decoded = found.as_ref().and_then(|it| decode_text(&it.content));
+    let decoded = found.as_ref().and_then(|it| decode_unless_binary(&it.content));
     let text = decoded.unwrap_or_default();
     let facts = Facts {
         requires_python: match requires_python.filter(|it| !it.is_empty()) {

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use cratekeeper_client::text_file::read_text;
+use cratekeeper_client::text_file::read_text_lossy;
 use cratekeeper_formats::client_settings::{CRATES_IO, SettingsFile};
 use cratekeeper_formats::settings_editor::{Editor, Syntax};
 use tokio::io::AsyncReadExt;
@@ -164,7 +164,7 @@ fn uv_setting() -> Option<String> {
         of_user.map(|folder| folder.join("uv/uv.toml")),
         Some("/etc/uv/uv.toml".into()),
     ];
-    let mut texts = files.iter().flatten().flat_map(|file| read_text(file));
+    let mut texts = files.iter().flatten().flat_map(|file| read_text_lossy(file));
 
     let in_variable = variable("UV_DEFAULT_INDEX").or_else(|| variable("UV_INDEX_URL"));
     in_variable.or_else(|| texts.find_map(|text| uv_index(&text)))
@@ -201,7 +201,7 @@ fn bundler_mirror() -> Option<String> {
         .or_else(|| named("BUNDLE_USER_CONFIG"))
         .or_else(|| Some(named("BUNDLE_USER_HOME")?.join("config")))
         .or_else(|| Some(env::home_dir()?.join(kind.usual_path())))?;
-    let text = read_text(&file).unwrap_or_default();
+    let text = read_text_lossy(&file).unwrap_or_default();
     let settings = Editor::new(Syntax::of(kind), &text, Vec::new()).ok()?;
 
     ["ALL", "HTTPS://RUBYGEMS__ORG/", "HTTPS://RUBYGEMS__ORG", "RUBYGEMS__ORG"].iter().find_map(

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{env, mem};
 
 use anyhow::{Context, anyhow, ensure};
-use cratekeeper_client::text_file::read_text;
+use cratekeeper_client::text_file::read_text_lossy;
 use cratekeeper_formats::archive::zip;
 use xmlparser::{ElementEnd, Token, Tokenizer};
 
@@ -32,7 +32,7 @@ pub(super) fn central(
     let global = installation.iter().map(|it| it.join("conf/settings.xml"));
     let mut settings = Vec::new();
     for file in of_user.into_iter().chain(global) {
-        let document = match read_text(&file) {
+        let document = match read_text_lossy(&file) {
             Err(error) if error.kind() == ErrorKind::NotFound => continue,
             text => text.map_err(Into::into).and_then(|it| Element::parse(&it)),
         };
@@ -81,7 +81,7 @@ fn includes(mirror_of: &str, id: &str) -> bool {
 /// Maven 4 has the default in a property, and Maven 3 in its super POM.
 fn built_in(installation: &Path) -> Option<String> {
     let properties = |file: &Path| {
-        let text = read_text(file).ok()?;
+        let text = read_text_lossy(file).ok()?;
         let mut pairs = text.lines().filter_map(|line| line.split_once('='));
         let (_, url) = pairs.find(|(key, _)| key.trim() == "maven.repo.central")?;
         Some(url.trim().to_owned())
