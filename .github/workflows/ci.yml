@@ -62,7 +62,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
-          # The tests of upgrades build earlier releases.
+          # The tests of upgrades build the previous release.
           fetch-depth: 0
           persist-credentials: false
       # scripts/setup builds Helm and other tools with it.

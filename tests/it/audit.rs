@@ -9,7 +9,6 @@ mod guide;
 mod inputs;
 mod list_objects;
 mod malware;
-mod older_node;
 mod osv_scanner;
 mod overview;
 mod own_sbom;

@@ -310,41 +310,6 @@ async fn a_backup_into_the_data_directory_of_a_running_node_is_refused() {
     create("../backup").ok().await;
 }
 
-/// Restores a backup of an older release, and continues it. The older release must then refuse it, because it would not restore the packages.
-pub(crate) async fn is_restored_only_by_newer_releases(older: &Path) {
-    let mut cluster = Setup::nodes(1).binary(older).start().await;
-    let admin = cluster.admin();
-    publish(&admin, "anvils", 2).await;
-    let place = cluster.scratch.path().join("backup");
-    let create = ["backup", "create", "--to", path_text(&place)];
-    cluster.cli_of(older, &create).ok().await;
-
-    lose_everything(&mut cluster);
-    let config = cluster.nodes[0].config().to_owned();
-    let restore = ["restore", "--from", path_text(&place), "--config", path_text(&config)];
-    let restore = [&restore[..], &["--take-over-store"]].concat();
-    cluster.cli(&restore).ok().await;
-    cluster.nodes[0].use_binary(None);
-    cluster.nodes[0].start_and_wait().await;
-    let tarball = admin.download("anvils", "1.1.0").await;
-    tarball.expect_ok("the store still has it");
-
-    let continued = [&create[..], &["--take-over-place"]].concat();
-    cluster.cli(&continued).ok().await;
-    let verify = ["backup", "verify", path_text(&place)];
-    cluster.cli(&verify).ok().await;
-    for command in [&verify[..], &restore[..]] {
-        let refused = cluster.cli_of(older, command).run().await;
-        assert!(!refused.success, "{}", refused.stdout);
-        let advice = "use a newer release";
-        assert!(refused.stderr.contains(advice), "{}", refused.stderr);
-    }
-    // The way back after a downgrade.
-    let history_only = [&create[..], &["--without-packages"]].concat();
-    cluster.cli(&history_only).ok().await;
-    cluster.cli_of(older, "backup show").arg(&place).ok().await;
-}
-
 /// Publishes versions of a crate and waits for each.
 async fn publish(publisher: &Client, name: &str, versions: usize) {
     for minor in 0..versions {

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use cratekeeper_tests::{Cargo, Debian, Scratch, cratekeeper, older_release, workspace};
+use cratekeeper_tests::{Cargo, Debian, Scratch, cratekeeper, previous_release, workspace};
 
 const CONFIGURATION: &str = "/etc/cratekeeper/cratekeeper.toml";
 const URL: &str = "http://localhost:8080";
@@ -15,13 +15,12 @@ async fn installing_upgrading_and_removing_the_package_keeps_all_data() {
     if !Debian::is_available() {
         return;
     }
-    // `upgrade` needs a release that accepts a configuration which this one rejects.
-    let Some(previous) = older_release("0.3.0") else {
+    let Some(previous) = previous_release() else {
         return;
     };
     let scratch = Scratch::new();
     let debian = Debian::start(&scratch).await;
-    package(&debian, "previous", &previous);
+    package(&debian, "previous", previous);
     let checksums = package(&debian, "current", &cratekeeper());
     let again = package(&debian, "again", &cratekeeper());
     assert_eq!(checksums, again, "the same program gives the same files");
@@ -29,7 +28,7 @@ async fn installing_upgrading_and_removing_the_package_keeps_all_data() {
     let said = debian.ok("dpkg --install /previous/*.deb");
     assert!(said.contains("systemctl enable --now cratekeeper"), "{said}");
     assert_stopped(&debian);
-    fs::write(debian.root().join(&CONFIGURATION[1..]), configuration(&previous))
+    fs::write(debian.root().join(&CONFIGURATION[1..]), configuration(previous))
         .expect("it is installed");
     debian.ok("systemctl enable --now cratekeeper");
     debian.ok(&format!("{ADMIN} account create ada --role publisher"));
@@ -45,7 +44,7 @@ async fn installing_upgrading_and_removing_the_package_keeps_all_data() {
     let said = debian.ok("dpkg --remove cratekeeper");
     assert!(!said.contains("rror"), "{said}");
     assert_stopped(&debian);
-    assert_eq!(debian.ok(&format!("cat {CONFIGURATION}")), configuration(&previous));
+    assert_eq!(debian.ok(&format!("cat {CONFIGURATION}")), configuration(previous));
     debian.ok("dpkg --install /current/*.deb");
     assert_stopped(&debian);
     debian.ok("systemctl enable --now cratekeeper");
@@ -100,14 +99,13 @@ fn configuration(program: &Path) -> String {
 fn upgrade(debian: &Debian) {
     let process = "systemctl show --property MainPID --value cratekeeper";
     let before = debian.ok(process);
-    // The previous release accepts this level, so its program must continue.
-    let mistyped = "[log]\\nlevel = \"inof\"\\n";
-    debian.ok(&format!("printf '{mistyped}' >> {CONFIGURATION}"));
+    // Only the previous release accepts this limit, so its program must continue.
+    debian.ok(&format!("sed --in-place '/^.cluster.$/a feature_level_max = 23' {CONFIGURATION}"));
     let said = debian.run("dpkg --install /current/*.deb");
     let said = said.expect_err("the new release rejects the configuration");
     assert!(said.contains("still runs the previous release"), "{said}");
     assert_eq!(debian.ok(process), before, "{said}");
-    debian.ok(&format!("sed --in-place '/^.log.$/,$d' {CONFIGURATION}"));
+    debian.ok(&format!("sed --in-place '/^feature_level_max = 23$/d' {CONFIGURATION}"));
 
     debian.ok(&format!("echo 'unknown = 1' >> {CONFIGURATION}"));
     let said = debian.run("dpkg --install /current/*.deb");

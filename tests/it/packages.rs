@@ -19,7 +19,7 @@ mod python;
 mod readmes;
 mod release_dates;
 mod repeated;
-pub(crate) mod rows;
+mod rows;
 pub(crate) mod space;
 mod turned_off;
 

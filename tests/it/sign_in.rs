@@ -7,7 +7,6 @@ mod forged_links;
 mod groups;
 mod id_tokens;
 mod logins;
-mod older_nodes;
 mod outages;
 mod public_providers;
 mod sign_out;

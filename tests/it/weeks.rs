@@ -14,18 +14,18 @@ mod world;
 use std::panic::AssertUnwindSafe;
 use std::time::Instant;
 
-use cratekeeper_tests::{figure, older_release, say};
+use cratekeeper_tests::{figure, previous_release, say};
 use futures::FutureExt;
 
 use self::company::Company;
 
-// The days on which something happens. The company installs release 0.6.0 on day 0.
+// The days on which something happens. The company installs the previous release on day 0.
 /// A customer gets the build of this day, and installs it on every later one.
 const DELIVERY: u8 = 2;
 const QUOTA: u8 = 3;
 const DENIAL: u8 = 5;
 const DEPARTURE: u8 = 7;
-/// By now, the retention of release 0.6.0 has marked the first build.
+/// By now, the retention of the previous release has marked the first build.
 const UPGRADE_BEGINS: u8 = 11;
 const UPGRADE_ENDS: u8 = 12;
 const RECEIVER_FAILS: u8 = 13;
@@ -44,10 +44,10 @@ const LAST_DAY: u8 = 32;
 #[tokio::test(flavor = "multi_thread")]
 async fn builds_survive_an_upgrade_malware_and_the_loss_of_quorum_bucket_and_volumes() {
     let began = Instant::now();
-    let Some(release) = older_release("0.6.0") else {
+    let Some(release) = previous_release() else {
         return;
     };
-    let Some(mut company) = Box::pin(Company::start(release)).await else {
+    let Some(mut company) = Box::pin(Company::start(release.to_owned())).await else {
         return;
     };
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_api::IssuedToken;
-use cratekeeper_domain::Feature;
 use reqwest::Method;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{AUTHORIZATION, HeaderMap};
@@ -388,12 +387,7 @@ impl Client {
     /// Creates a publisher with a token for everything.
     pub async fn publisher_of_everything(&self, login: &str) -> Client {
         self.publisher(login).await;
-        let mut all = vec!["*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*"];
-        // Some tests run an older release.
-        let level = self.cluster().await["feature_level"].as_u64();
-        if level >= Some(Feature::PLAIN_FILES.level.into()) {
-            all.push("file:*");
-        }
+        let all = ["*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*", "file:*"];
         self.token_for(login, &all).await
     }
 

@@ -328,10 +328,7 @@ impl Cluster {
             balancer.wait_serving().await;
         }
         self.claim_names().await;
-        // A low feature level cannot record advisories.
-        if self.settings["cluster"].get("feature_level_max").is_none() {
-            self.wait_for_local_advisories().await;
-        }
+        self.wait_for_local_advisories().await;
         if self.settings.contains_key("webhook") {
             self.wait_for_webhooks().await;
         }
@@ -361,9 +358,7 @@ impl Cluster {
             };
             let path = format!("/api/v1/namespaces/{namespace}");
             let body = json!({"owner": "company"}).to_string().into();
-            let claimed = self.admin().send(Method::PUT, &path, Some(body)).await;
-            // An older release has no namespaces.
-            assert!([200, 404, 405].contains(&claimed.status), "{}", claimed.text());
+            self.admin().send(Method::PUT, &path, Some(body)).await.expect_ok(namespace);
         }
     }
 

@@ -142,7 +142,7 @@ pub use pages::{Block, Page, Stage, pages, released_pages, workspace_files};
 pub use pods::{Manifests, Pods, Termination};
 pub use ports::free_port;
 pub use power::{PoweredDisk, Tear, Torn, UnsyncedTails};
-pub use previous::{older_release, previous_commit, previous_release, shipped_release};
+pub use previous::{previous_commit, previous_release, previous_version, shipped_release};
 pub use process::Process;
 pub use promtool::promtool;
 pub use public_registry::{
@@ -163,10 +163,9 @@ pub use scripted_server::ScriptedServer;
 pub use setups::{
     mirroring_crates, mirroring_files, mirroring_gems, mirroring_go, mirroring_images,
     mirroring_maven, mirroring_npm, mirroring_python, serving_all_formats, serving_everything,
-    serving_files, serving_images, serving_maven, serving_npm, serving_older_formats,
-    serving_python, signing_in,
+    serving_files, serving_images, serving_maven, serving_npm, serving_python, signing_in,
 };
-pub use skip::{omit_client, require, require_root, require_tool, require_tools};
+pub use skip::{is_root, omit_client, require, require_root, require_tool, require_tools};
 pub use stored_files::{bytes_below, files_beginning_with, files_below, objects_in, path_text};
 pub use swept_cluster::{LAST_SWEEP, SweptCluster, record_quiet_day};
 pub use tar_bytes::{Tar, gzip};

@@ -18,6 +18,7 @@ use crate::client::{Client, DOCS_HOST, NO_TOKEN};
 use crate::faults::Faults;
 use crate::mirrors::{local_advisories, unnamed_advisories};
 use crate::ports::free_port;
+use crate::previous::previous_version;
 use crate::process::Process;
 use crate::scratch::Scratch;
 use crate::wait::wait_until;
@@ -57,14 +58,6 @@ pub struct Node {
     /// The network in which the node runs; `None` for the network of this machine.
     pub(crate) inside: Option<Namespace>,
 }
-
-/// Settings that the previous release does not support.
-const NEW_SETTINGS: [&str; 4] = [
-    "node.drain_linger_seconds",
-    "node.drain_wait_seconds",
-    "node.role",
-    "cluster.feature_level_max",
-];
 
 impl Node {
     /// Creates a node with free ports and an empty directory, but does not start it. `settings` are sections of the configuration.
@@ -187,10 +180,7 @@ impl Node {
     pub fn write_config(&self) {
         let mut settings = self.settings.clone();
         if self.binary.is_some() {
-            for key in NEW_SETTINGS {
-                unset(&mut settings, key);
-            }
-            // Older releases are open by default.
+            // Release 0.7.0 is open by default.
             set_default(&mut settings, "registry.read_access", "authenticated");
         }
         if ["peer.insecure", "peer.tls_certificate"].iter().all(|it| get(&settings, it).is_none()) {
@@ -215,11 +205,11 @@ impl Node {
         set_peer_files(settings, &files);
     }
 
-    /// Returns the keys that get local advisories, so that its mirrors never ask the public sources. Releases up to 0.7.0 ask none.
+    /// Returns the keys that get local advisories, so that its mirrors never ask the public sources. Release 0.7.0 asks none.
     pub(crate) fn local_advisory_keys(&self) -> BTreeSet<&'static str> {
-        let is_older =
+        let is_released =
             self.binary.as_ref().is_some_and(|it| it.starts_with(tools().join("releases")));
-        if is_older || self.has_default_advisories {
+        if (is_released && previous_version() == "0.7.0") || self.has_default_advisories {
             return BTreeSet::new();
         }
         unnamed_advisories(&self.settings)

@@ -1,7 +1,7 @@
-//! Builds older releases from this repository's history, for tests in which different releases run together.
+//! Builds the previous release from this repository's history, for tests in which both releases run together.
 //!
 //! The old sources stay unchanged, but the old manifests are merged with today's. Thus libraries have the same version and features as in the
-//! build of the tests, and are not compiled a second time. Only those that a release pins, such as openraft, keep their old version.
+//! build of the tests, and are not compiled a second time. Only those that the release pins, such as openraft, keep their old version.
 //! [`shipped_release`] keeps all of them.
 
 use std::fs;
@@ -15,18 +15,15 @@ use semver::{Op, VersionReq};
 use toml::{Table, Value};
 
 use crate::binary::{build_command, target_dir, tools, work_dir, workspace};
+use crate::cluster::Setup;
+use crate::node::Node;
 use crate::scratch::figure;
 use crate::skip::require;
 
 const DEPENDENCIES: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
+const LEVEL_MAX: &str = "cluster.feature_level_max";
 
-/// A line of `tests/previous-release`, which lists the newest release first.
-struct OlderRelease {
-    name: String,
-    commit: String,
-}
-
-/// The libraries with which a release is built.
+/// The libraries with which the release is built.
 #[derive(Clone, Copy)]
 enum Libraries {
     Current,
@@ -37,41 +34,59 @@ enum Libraries {
 /// The binary of the previous release. If the history is not available, skips the test and returns `None`.
 pub fn previous_release() -> Option<&'static Path> {
     static BUILT: OnceLock<Option<PathBuf>> = OnceLock::new();
-    let built = BUILT.get_or_init(|| build(older_releases().first()?, Libraries::Current));
+    let built = BUILT.get_or_init(|| build(Libraries::Current));
     require("git-history", built.as_deref())
-}
-
-/// Like [`previous_release`], for the release with this name in `tests/previous-release`.
-pub fn older_release(name: &str) -> Option<PathBuf> {
-    let releases = older_releases();
-    let found = releases.iter().find(|release| release.name == name);
-    require("git-history", build(found.expect("the file names this release"), Libraries::Current))
 }
 
 /// Like [`previous_release`], but built from its own `Cargo.lock`. That takes as long as a first start.
 pub fn shipped_release() -> Option<PathBuf> {
-    require("git-history", build(older_releases().first()?, Libraries::Locked))
+    require("git-history", build(Libraries::Locked))
+}
+
+/// The version of the previous release, such as `0.7.0`.
+pub fn previous_version() -> String {
+    version_and_commit().0
 }
 
 /// The commit of the previous release.
 pub fn previous_commit() -> String {
-    older_releases().swap_remove(0).commit
+    version_and_commit().1
 }
 
-fn older_releases() -> Vec<OlderRelease> {
-    let listed = fs::read_to_string(workspace().join("tests/previous-release"));
-    let listed = listed.expect("the file names releases and commits");
-    let releases = listed.lines().map(|line| {
-        let (name, commit) = line.split_once(' ').expect("a release and a commit");
-        OlderRelease { name: name.to_owned(), commit: commit.to_owned() }
-    });
-    releases.collect()
+fn version_and_commit() -> (String, String) {
+    let line = fs::read_to_string(workspace().join("tests/previous-release"));
+    let line = line.expect("the file names the release");
+    let (version, commit) = line.trim().split_once(' ').expect("a version and a commit");
+    (version.to_owned(), commit.to_owned())
 }
 
-/// Builds a release only once. Its binary is kept with the tools, so it outlasts `cargo clean` and changes of today's libraries.
-fn build(OlderRelease { name, commit }: &OlderRelease, libraries: Libraries) -> Option<PathBuf> {
+impl Setup {
+    /// Lets the previous release store data as it does at this feature level. Returns `None` like [`previous_release`].
+    pub fn at_old_level(self, level: u32) -> Option<Setup> {
+        Some(self.binary(previous_release()?).set(LEVEL_MAX, level))
+    }
+}
+
+impl Node {
+    /// Ends [`Setup::at_old_level`], from the next start on.
+    pub fn use_this_release(&mut self) {
+        self.use_binary(None);
+        self.unset(LEVEL_MAX);
+    }
+
+    /// Restarts the only node of a cluster with this release.
+    pub async fn upgrade(&mut self) {
+        self.stop().await;
+        self.use_this_release();
+        self.start_and_wait().await;
+    }
+}
+
+/// Builds the release only once. Its binary is kept with the tools, so it outlasts `cargo clean` and changes of today's libraries.
+fn build(libraries: Libraries) -> Option<PathBuf> {
     static BUILDING: Mutex<()> = Mutex::new(());
     let _building = BUILDING.lock();
+    let (version, commit) = version_and_commit();
     let binary = match libraries {
         Libraries::Current => format!("cratekeeper-{}", &commit[..7]),
         Libraries::Locked => format!("cratekeeper-{}-locked", &commit[..7]),
@@ -82,13 +97,13 @@ fn build(OlderRelease { name, commit }: &OlderRelease, libraries: Libraries) -> 
     }
 
     let began = Instant::now();
-    let sources = work_dir().join("older").join(commit);
-    extract(commit, &sources)?;
+    let sources = work_dir().join("older").join(&commit);
+    extract(&commit, &sources)?;
     let built = match libraries {
         Libraries::Current => compile_with_current_libraries(&sources, &binary),
         Libraries::Locked => compile_locked(&sources),
     };
-    figure(&format!("building release {name}, s"), began.elapsed().as_secs());
+    figure(&format!("building release {version}, s"), began.elapsed().as_secs());
 
     // An interrupted copy must not look like a kept program.
     let unfinished = kept.with_extension("unfinished");

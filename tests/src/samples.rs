@@ -11,7 +11,7 @@ use crate::tar_bytes::Tar;
 use crate::test_package::TestPackage;
 
 pub const FORMATS: [&str; 6] = ["npm", "pypi", "maven", "go", "gem", "file"];
-/// The formats that package managers install. Their packages have dependencies, and older releases know them.
+/// The formats that package managers install. Their packages have dependencies.
 pub const MANAGED_FORMATS: [&str; 5] = ["npm", "pypi", "maven", "go", "gem"];
 /// Versions of Python, Maven and Go contain this text.
 pub const OUR_CODE: &str = "code of acme";

@@ -9,7 +9,7 @@ use crate::image_upstream::ImageUpstream;
 use crate::maven_upstream::MavenUpstream;
 use crate::npm_upstream::NpmUpstream;
 use crate::pypi_upstream::PypiUpstream;
-use crate::samples::{FORMATS, MANAGED_FORMATS};
+use crate::samples::FORMATS;
 use crate::upstream::Upstream;
 
 /// Nodes that serve images.
@@ -40,12 +40,6 @@ pub fn serving_all_formats(nodes: usize) -> Setup {
 
 pub fn serving_everything() -> Setup {
     let formats = [&["image"][..], &FORMATS].concat();
-    Setup::nodes(1).set("packages.formats", formats)
-}
-
-/// Like [`serving_everything`], for nodes that run a release before 0.5.0, or its feature level.
-pub fn serving_older_formats() -> Setup {
-    let formats = [&["image"][..], &MANAGED_FORMATS].concat();
     Setup::nodes(1).set("packages.formats", formats)
 }
 

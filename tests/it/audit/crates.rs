@@ -5,7 +5,7 @@ use std::fs;
 use cratekeeper_tests::{
     Client, Cluster, Company, NpmUpstream, OsvDatabase, OsvReport, Package, Scratch, Setup,
     Upstream, Visitor, WebhookReceiver, cyclonedx, digest_of, mirrored_crate_path,
-    mirroring_crates, mirroring_npm, objects_in, wait_for, wait_until,
+    mirroring_crates, mirroring_npm, objects_in, wait_for,
 };
 use insta::assert_snapshot;
 use serde_json::{Value, json};
@@ -159,18 +159,17 @@ async fn crates_from_before_the_upgrade_send_webhooks_only_for_malware() {
     osv.add(OsvReport::malware("MAL-1", "worm", &[]).in_ecosystem("crates.io"));
     // Neither a mirror of crates nor an upload asks for their advisories.
     let setup = mirroring_npm(1, &npm).set("webhook.ci", receiver.settings());
-    let mut cluster = setup.set("cluster.feature_level_max", 23).start().await;
+    let Some(old) = setup.at_old_level(23) else { return };
+    let mut cluster = old.start().await;
     let admin = cluster.admin();
     for package in [program("old", "flawed"), program("infected", "worm")] {
         admin.publish(&package).await.expect_ok(&package.name);
     }
 
     cluster.nodes[0].set("policy.osv", osv.url());
-    cluster.nodes[0].unset("cluster.feature_level_max");
+    cluster.nodes[0].use_this_release();
     restart(&mut cluster).await;
     assert_eq!(messages(&receiver, 1).await, ["MAL-1: infected 1"]);
-    wait_until("the feature level rises", async || admin.cluster().await["feature_level"] != 23)
-        .await;
     for package in [program("early", "fine"), program("new", "flawed")] {
         admin.publish(&package).await.expect_ok(&package.name);
     }

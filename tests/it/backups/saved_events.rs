@@ -427,16 +427,21 @@ async fn a_founders_claim_is_recognized_without_its_volume_or_record() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_feature_level_that_prevents_saving_counts_as_lag() {
-    let mut cluster = Setup::nodes(1).set("cluster.feature_level_max", 24).start().await;
+async fn failed_saves_count_as_lag() {
+    let mut cluster = Setup::nodes(1).start().await;
+    let store = cluster.store();
+    wait_saved(&cluster, &store).await;
+    cluster.nodes[0].stop().await;
+    fs::remove_dir_all(store.join("events")).unwrap();
+    fs::write(store.join("events"), "not a folder").unwrap();
+    cluster.nodes[0].start_and_wait().await;
+
+    let node = &cluster.nodes[0];
     wait_until("the leader reports lag", async || {
-        cluster.nodes[0].metric("cratekeeper_saved_events_lag_seconds").await > Some(0.0)
+        node.said().contains("cannot save events")
+            && node.metric("cratekeeper_saved_events_lag_seconds").await > Some(0.0)
     })
     .await;
-
-    cluster.nodes[0].stop().await;
-    assert!(cluster.nodes[0].said().contains("below feature level 25"));
-    assert!(!cluster.store().join("events").exists());
 }
 
 #[tokio::test(flavor = "multi_thread")]

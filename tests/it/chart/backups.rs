@@ -16,10 +16,9 @@ const LOSSES: &str = r#"--set-json=extraObjects=[{"apiVersion": "v1", "kind": "C
 #[test]
 fn the_notes_say_what_each_loss_would_cost() {
     let Some(helm) = Helm::installed().pop() else { return };
-    let cases: [&[&str]; 8] = [
+    let cases: [&[&str]; 7] = [
         &[],
         &[BUCKET],
-        &[BUCKET, "--set=config.cluster.feature_level_max=24"],
         &[BUCKET, NO_EVENTS],
         &[BUCKET, NO_EVENTS, BACKUP, NO_PACKAGES],
         &[BUCKET, NO_EVENTS, "--set=backup.to=s3://crates/backup"],
@@ -35,7 +34,6 @@ fn the_notes_say_what_each_loss_would_cost() {
     assert_snapshot!(lines.join("\n"), @r"
     Losing the volume would cost the whole registry.
     Losing the bucket would cost all packages; losing all node volumes would cost the last minute of changes.
-    Losing the bucket would cost all packages; losing all node volumes would cost the whole registry.
     Losing the bucket would cost all packages; losing all node volumes would cost the whole registry.
     Losing the bucket would cost all packages; losing all node volumes would cost the changes since the last backup.
     Losing the bucket would cost all packages; losing all node volumes would cost the changes since the last backup.

@@ -2,10 +2,10 @@
 
 use cratekeeper_tests::{
     ClientNetwork, Cluster, MavenUpstream, NpmUpstream, Package, PackageUser, PypiUpstream,
-    Upstream, older_release, previous_release,
+    Upstream, previous_release,
 };
 
-use super::{ENV, SETUP, UNDO, cargo_registry, closed, user_of, write_crate};
+use super::{ENV, SETUP, UNDO, closed, user_of, write_crate};
 
 const CLIENTS: &str = "cargo,npm,yarn1,yarn,bun,pip,uv,maven,gradle";
 const LOGIN: &str = "echo $CRATEKEEPER_TOKEN | $PROGRAM login";
@@ -79,18 +79,6 @@ async fn a_trial_leaves_the_connection_to_the_company_as_it_was() {
     assert_uses_no_mirror(&user).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn settings_of_0_5_0_can_be_restored_and_replaced() {
-    let Some(released) = older_release("0.5.0") else { return };
-    let Some(Registries { company, trial, network, _upstreams }) = Registries::start().await else {
-        return;
-    };
-
-    let program = released.display().to_string();
-    try_and_return(&network, [&company, &trial], "released", &program).await;
-    released_settings_are_replaced(&user_of(&network, "upgraded", &company), &program).await;
-}
-
 async fn assert_uses_no_mirror(user: &PackageUser) {
     let all = settings(user).await;
     for part in [
@@ -139,26 +127,4 @@ async fn try_and_return(
     write_crate(&at_work, "app", "pad = '1'");
     at_work.ok(&format!("cd app; rm Cargo.lock; cargo fetch; $PROGRAM logout; {UNDO}")).await;
     assert_eq!(settings(&at_work).await, unconnected);
-}
-
-/// 0.5.0 has stored cargo's token under the name of the registry, and Python's for all ports.
-async fn released_settings_are_replaced(user: &PackageUser, released: &str) {
-    user.write(".cargo/config.toml", cargo_registry("crates", "https://other.invalid"));
-    user.write(".cargo/credentials.toml", "[registries.crates]\ntoken = 'theirs'\n");
-    let connect = format!(
-        "(PROGRAM={released}; {SETUP} cargo,pip); echo renewed | cargo login --registry crates"
-    );
-
-    for upgrade in ["true", &format!("{SETUP} cargo,pip; test ! -s .netrc")] {
-        user.ok(&format!("{connect}; {upgrade}; {UNDO}")).await;
-        let all = settings(user).await;
-        assert!(
-            all.contains("theirs")
-                && !all.contains("renewed")
-                && !all.contains("\"ck_")
-                && !all.contains(" ck_"),
-            "{all}"
-        );
-        user.ok(UNDO).await.says(&["Nothing to undo"]);
-    }
 }

@@ -24,9 +24,8 @@ async fn a_release_job_wins_against_a_concurrent_worker() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn documentation_is_also_kept_below_feature_level_24() {
-    let cluster =
-        Setup::nodes(1).with_docs_host().set("cluster.feature_level_max", 23).start().await;
+async fn the_worker_keeps_existing_and_removed_documentation() {
+    let cluster = Setup::nodes(1).with_docs_host().start().await;
     let admin = cluster.admin();
     admin.publish(&Package::new("kit", "1.0.0")).await.expect_ok("a crate");
     for (query, page, status) in [

@@ -5,7 +5,7 @@ use std::fs;
 
 use cratekeeper_tests::lab::{DAY, HOUR, MINUTE};
 use cratekeeper_tests::{
-    Image, ImageContent, Scratch, SweptCluster, digest_of, older_release, serving_images,
+    Image, ImageContent, Scratch, SweptCluster, digest_of, previous_release, serving_images,
     small_image, wait_until,
 };
 
@@ -174,10 +174,10 @@ async fn only_the_owner_of_the_store_deletes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_does_not_change_when_an_object_is_deleted() {
-    let Some(older) = older_release("0.3.0") else {
+    let Some(previous) = previous_release() else {
         return;
     };
-    let setup = serving_images(1).binary(&older);
+    let setup = serving_images(1).binary(previous);
     let mut registry = SweptCluster::start(setup, Scratch::new()).await;
     let (image, content) = (registry.admin.image("platform/api"), small_image(1));
     image.push("1.0.0", &content).await;
@@ -186,10 +186,7 @@ async fn an_upgrade_does_not_change_when_an_object_is_deleted() {
     registry.sweep_after(26 * HOUR).await;
     registry.sweep_after(26 * HOUR + 4 * DAY).await;
 
-    let node = &mut registry.cluster.nodes[0];
-    node.stop().await;
-    node.use_binary(None);
-    node.start_and_wait().await;
+    registry.cluster.nodes[0].upgrade().await;
     registry.sweep_after(26 * HOUR + 6 * DAY).await;
     assert_eq!(registry.objects(), before, "backups still need them");
     registry.sweep_after(26 * HOUR + 8 * DAY).await;

@@ -1,6 +1,6 @@
 //! Dry runs, and what wrong arguments and a broken old registry get.
 
-use cratekeeper_tests::{Reply, Setup, Upstream, serving_all_formats};
+use cratekeeper_tests::{Reply, Setup, Upstream};
 use serde_json::json;
 
 use super::stage::{NpmStage, command, package, packages, problems, run, succeeded, write};
@@ -105,13 +105,4 @@ async fn wrong_arguments_and_login_pages_stop_an_import() {
     write(cluster, "names", "@acme/\u{1b}[31mred");
     let unread = stage.import(&[]).await;
     assert!(!unread.success && !unread.stdout.contains('\u{1b}'), "{unread:?}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn imports_of_packages_wait_for_their_feature_level() {
-    let setup = serving_all_formats(1).set("cluster.feature_level_max", 16);
-    let stage = NpmStage::with(setup.start().await, &["@acme/ui"]).await;
-    let refused = stage.import(&[]).await;
-    refused.says(&["imports of packages need feature level 17, and the cluster is at level 16"]);
-    assert!(stage.old.requests().is_empty());
 }

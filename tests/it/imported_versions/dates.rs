@@ -179,39 +179,15 @@ async fn a_backup_keeps_everything(cluster: &mut Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn imports_wait_for_their_level_and_reach_every_node() {
-    let setup =
-        serving_all_formats(1).set("cluster.keep_entries", 0).set("cluster.feature_level_max", 16);
-    let mut cluster = setup.start().await;
+async fn imports_reach_every_node() {
+    let mut cluster = serving_all_formats(1).set("cluster.keep_entries", 0).start().await;
     let admin = cluster.admin();
-    let capitals = json!({"name": "t", "scopes": ["read"], "crates": ["npm:JSONStream"]});
-    let (namespace, company) = ("/api/v1/namespaces/npm:JSON*", json!({"owner": "company"}));
-    let sequence = admin.sequence().await;
-    for answer in [
-        admin.put_json(namespace, &company).await,
-        versions()[0].send(&admin).await,
-        admin.get(&format!("/api/v1/package/import?id={UI}")).await,
-        admin.post("/api/v1/accounts/admin/tokens", &capitals).await,
-    ] {
-        assert!(answer.detail().contains("level 17"), "{}", answer.text());
-    }
-    assert_eq!(admin.sequence().await, sequence);
-
-    cluster.nodes[0].stop().await;
-    cluster.nodes[0].unset("cluster.feature_level_max");
-    cluster.nodes[0].start_and_wait().await;
-    wait_until("the level rises", async || {
-        admin.cluster().await["feature_level"].as_u64() > Some(16)
-    })
-    .await;
     lists_have_the_old_dates(&cluster).await;
     let seen = cluster.applied(0).await;
     // The snapshot must contain more than that.
     admin.create_account("bob", "publisher").await;
     cluster.purge_beyond(seen).await;
-    let new = cluster.add_node();
-    new.unset("cluster.feature_level_max");
-    new.start();
+    cluster.add_node().start();
     cluster.wait_voters(2).await;
     let follower = cluster.admin_at(1 - cluster.leader().await);
     Old::npm("@acme/ui", "1.5.0").import(&follower).await;

@@ -4,7 +4,7 @@ use std::fs;
 
 use cratekeeper_tests::{
     CRATES_IO, Cli, Cluster, OsvDatabase, OsvReport, Package, Setup, Upstream, WebhookReceiver,
-    cyclonedx, mirrored_crate_path, mirrored_index_path, mirroring_crates, older_release,
+    cyclonedx, mirrored_crate_path, mirrored_index_path, mirroring_crates, previous_release,
     wait_until,
 };
 use insta::assert_snapshot;
@@ -15,6 +15,7 @@ use time::{Duration, OffsetDateTime};
 use super::{cargo_with_mirror, locked_version, offline_settings};
 use crate::audit::findings::audit_file;
 
+const LEVEL_WITHOUT_ALIASES: u32 = 23;
 const CRITICAL: &str =
     "aliases = ['CVE-2021-1', 'GHSA-aaaa']\ncvss = 'CVSS:3.1/AV:N/AC:L/PR:N/UI:N/S:U/C:H/I:H/A:H'";
 /// The crate, further fields, and the safe versions of `RUSTSEC-1` and the following ones.
@@ -83,24 +84,12 @@ async fn recalls_rules_and_dismissals_know_aliases() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn aliases_wait_for_their_feature_level_also_in_bundles() {
+async fn a_bundle_adds_aliases_to_the_advisories_of_an_older_one() {
     let upstream = Upstream::start().await;
-    let capped = |it: Setup| it.set("cluster.feature_level_max", 23);
     let offline = Setup::nodes(1).set("upstream.crates-io", offline_settings(&upstream));
+    let Some(offline) = offline.at_old_level(LEVEL_WITHOUT_ALIASES) else { return };
     let (mut source, mut air_gapped) =
-        tokio::join!(start(&upstream, capped), capped(offline).start());
-    let raise_level = async |cluster: &mut Cluster| {
-        let history = cluster.admin().recorded("feature_level_raised", 0).await;
-        cluster.nodes[0].unset("cluster.feature_level_max");
-        restart(cluster).await;
-        cluster.admin().recorded("feature_level_raised", history.len() + 1).await;
-    };
-
-    let file = source.scratch.path().join("policy.toml");
-    let conditions = "upstream = 'crates-io', crate = 'web', severity = 'low'";
-    fs::write(&file, format!("rule = [{{ name = 'a', deny = {{ {conditions} }} }}]")).unwrap();
-    let refusal = source.cli("policy apply").arg(file).fails().await;
-    assert_snapshot!(refusal.split(" (request").next().unwrap(), @"error: rules with `crate` and `severity` need feature level 24, and the cluster is at level 23; upgrade all nodes, and remove `cluster.feature_level_max`");
+        tokio::join!(start(&upstream, without_aliases), offline.start());
 
     source.admin().set_rules(json!([{"name": "one", "deny": {"advisory": "CVE-2021-1"}}])).await;
     assert_eq!(download(&source).await, 200);
@@ -113,23 +102,25 @@ async fn aliases_wait_for_their_feature_level_also_in_bundles() {
     };
     assert_eq!(import(&source, &air_gapped).await, 200);
 
-    raise_level(&mut source).await;
+    source.nodes[0].upgrade().await;
     source.admin().recorded("advisories_read", 2).await;
     assert_eq!(download(&source).await, 403);
-    assert_eq!(import(&source, &air_gapped).await, 200);
 
-    raise_level(&mut air_gapped).await;
+    air_gapped.nodes[0].upgrade().await;
+    assert_eq!(download(&air_gapped).await, 200);
     assert_eq!(import(&source, &air_gapped).await, 403);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_adds_aliases_and_repeats_no_webhook() {
-    let Some(previous) = older_release("0.6.0") else { return };
+    if previous_release().is_none() {
+        return;
+    }
     let (upstream, osv) = (Upstream::start().await, OsvDatabase::start().await);
     let twin = OsvReport::vulnerability("GHSA-aaaa", "engine", "2.0.0", "CRITICAL");
     osv.add(twin.in_ecosystem("crates.io").field("aliases", json!(["CVE-2021-1", "RUSTSEC-1"])));
     let receiver = WebhookReceiver::start().await;
-    let setup = |it: Setup| it.binary(&previous).set("webhook.security", receiver.settings());
+    let setup = |it: Setup| without_aliases(it).set("webhook.security", receiver.settings());
     let mut cluster = start(&upstream, setup).await;
     let admin = cluster.admin();
     admin.set_rules(json!([{"name": "one", "deny": {"advisory": "CVE-2021-1"}}])).await;
@@ -142,7 +133,7 @@ async fn an_upgrade_adds_aliases_and_repeats_no_webhook() {
     has_sent(2).await;
 
     // Without the source, the node has only what the older release has recorded.
-    cluster.nodes[0].use_binary(None);
+    cluster.nodes[0].use_this_release();
     cluster.nodes[0].set("policy.advisories", "off");
     restart(&mut cluster).await;
     let recall = as_json(&cluster, "recall CVE-2021-1").await;
@@ -164,6 +155,10 @@ async fn an_upgrade_adds_aliases_and_repeats_no_webhook() {
 
     cluster.nodes[0].kill();
     cluster.nodes[0].verify_derived_data("the upgraded node").await;
+}
+
+fn without_aliases(setup: Setup) -> Setup {
+    setup.at_old_level(LEVEL_WITHOUT_ALIASES).expect("the previous release is built")
 }
 
 async fn restart(cluster: &mut Cluster) {

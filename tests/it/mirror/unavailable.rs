@@ -101,23 +101,3 @@ async fn a_new_crate_is_found_within_a_minute_of_a_404() {
     .await;
     assert_eq!(upstream.file_requests("brand-new-crate"), 2);
 }
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_mirror_waits_until_all_nodes_support_it() {
-    let upstream = Upstream::start().await;
-    upstream.add(&Package::new("early-crate", "1.0.0"));
-    let setup = mirroring_crates(1, &upstream).set("cluster.feature_level_max", 2);
-    let mut cluster = setup.start().await;
-    let (client, path) = (cluster.admin(), mirrored_index_path("early-crate"));
-    let early = client.get(&path).await;
-    early.expect_status(503);
-    let reason = "mirrors need feature level 3, and the cluster is at level 2; upgrade all nodes, and remove `cluster.feature_level_max`";
-    assert!(early.detail().starts_with(reason), "{}", early.text());
-    assert!(upstream.requests().is_empty());
-
-    let node = &mut cluster.nodes[0];
-    node.kill();
-    node.unset("cluster.feature_level_max");
-    node.start_and_wait().await;
-    wait_until("the mirror works", async || client.get(&path).await.status == 200).await;
-}

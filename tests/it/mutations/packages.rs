@@ -8,15 +8,11 @@ use futures::FutureExt;
 
 use super::{Detector, Stage};
 use crate::packages::all_formats::no_one_finds_hidden_packages;
-use crate::packages::rows::{before_a_rollback, files_keep_their_content_after_a_rollback};
 use crate::packages::{
     a_lost_file_is_named, a_lost_machine_gets_its_packages_back,
     a_node_without_a_majority_does_not_redirect, outdated_documents_change_nothing,
     wheels_keep_their_name_and_content, with_public_index,
 };
-
-/// The only scenario that needs release 0.3.0.
-pub(super) const ROLLBACK: &str = "a file that an older release has stored";
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {
@@ -27,11 +23,6 @@ pub(super) const DETECTORS: &[Detector] = &[
             ("package-file-replaced", "other content"),
             ("file-names-compared-exactly", "under a new name"),
         ],
-    },
-    Detector {
-        name: ROLLBACK,
-        scenario: |stage| incomplete_rows(stage).boxed_local(),
-        mutations: &[("decision-from-incomplete-rows", "other content")],
     },
     Detector {
         name: "old and incomplete documents of npm",
@@ -70,11 +61,6 @@ async fn two_wheels(stage: Stage) {
     let cluster = stage.start(serving_python(1)).await;
     let kit = Wheel::new("Acme.Kit", "1.0");
     wheels_keep_their_name_and_content(&cluster.admin(), &kit).await;
-}
-
-async fn incomplete_rows(stage: Stage) {
-    let mut cluster = stage.start(before_a_rollback()).await;
-    files_keep_their_content_after_a_rollback(&mut cluster).await;
 }
 
 async fn old_documents(stage: Stage) {

@@ -10,9 +10,8 @@ use cratekeeper_domain::Checksum;
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_tests::lab::DAY;
 use cratekeeper_tests::{
-    Client, FORMATS, MANAGED_FORMATS, Package, Scratch, SweptCluster, TestPackage, docs_archive,
-    objects_in, sample_id, sample_paths, serving_everything, serving_older_formats, small_image,
-    wait_until,
+    Client, FORMATS, MANAGED_FORMATS, Package, Scratch, Setup, SweptCluster, TestPackage,
+    docs_archive, objects_in, sample_id, sample_paths, serving_everything, small_image,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -85,19 +84,15 @@ async fn publishing_again_repairs_missing_and_corrupt_files() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn files_by_checksum_are_served_after_the_level_rises() {
-    let setup = serving_older_formats().with_docs_host().set("cluster.feature_level_max", 12);
+async fn files_by_checksum_are_served_after_an_upgrade() {
+    let formats = [&["image"][..], &MANAGED_FORMATS].concat();
+    let serving = Setup::nodes(1).with_docs_host().set("packages.formats", formats);
+    let Some(setup) = serving.at_old_level(12) else { return };
     let mut cluster = setup.start().await;
     let (admin, store) = (cluster.admin(), cluster.store());
     publish_everything(&admin, &MANAGED_FORMATS).await;
     let before = downloads(&admin, &MANAGED_FORMATS, &[]).await;
-    cluster.nodes[0].stop().await;
-    cluster.nodes[0].unset("cluster.feature_level_max");
-    cluster.nodes[0].start_and_wait().await;
-    wait_until("the level rises", async || {
-        admin.cluster().await["feature_level"].as_u64() > Some(12)
-    })
-    .await;
+    cluster.nodes[0].upgrade().await;
     assert!(downloads(&admin, &MANAGED_FORMATS, &[]).await == before, "a file differs");
 
     let checksum = Checksum::of(&TestPackage::sample("pypi", "kit").wheel().bytes()).to_string();

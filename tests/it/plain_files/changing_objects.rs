@@ -1,11 +1,11 @@
-//! Large changing files are objects: they are fetched once, repaired, collected, and exchanged with release 0.5.0.
+//! Large changing files are objects: they are fetched once, repaired, and collected. Older records contain them.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_tests::{
     Client, Cluster, FileServer, Reply, S3Server, Scratch, SweptCluster, UpstreamFault,
-    mirroring_files, objects_in, older_release, serving_files, wait_until,
+    mirroring_files, objects_in, serving_files, wait_until,
 };
 use futures::future::join_all;
 use hyper::header::IF_NONE_MATCH;
@@ -125,41 +125,38 @@ async fn objects_are_repaired_and_only_replaced_ones_are_collected() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_bundles_and_backups_pass_between_both_releases() {
-    let Some(old) = older_release("0.5.0") else {
-        return;
-    };
+async fn older_records_bundles_and_backups_keep_their_files() {
     let upstream = FileServer::start().await;
-    let online = mirroring_files(3, &upstream).set("upstream.vendor", upstream.settings(None));
+    let online = mirroring_files(1, &upstream).set("upstream.vendor", upstream.settings(None));
     let air_gapped = serving_files(1)
         .set("upstream.debian", offline(upstream.settings(Some("apt"))))
         .set("upstream.vendor", offline(upstream.settings(None)));
-    let (mut open, mut closed) =
-        tokio::join!(online.binary(&old).start(), air_gapped.binary(&old).start());
+    let [Some(online), Some(air_gapped)] = [online, air_gapped].map(|it| it.at_old_level(21))
+    else {
+        return;
+    };
+    let (mut open, mut closed) = tokio::join!(online.start(), air_gapped.start());
     upstream.write("install.sh", "first");
     open.admin().get("/upstream/vendor/install.sh").await.expect_ok("a fixed file");
     upstream.write("install.sh", "second");
 
-    upgrade(&mut open, 0..1).await;
-    for (edition, writer, reader) in [(1, 0, 1), (2, 1, 0)] {
-        upstream.recover();
-        upstream.write(INDEX, index(edition));
-        assert_gets(&open.admin_at(writer), edition).await;
-        upstream.reply(INDEX, Reply::status(401));
-        assert_gets(&open.admin_at(reader), edition).await;
-    }
-    assert_eq!(count_objects(&open), 1, "an old leader would delete other objects");
+    upstream.write(INDEX, index(2));
+    assert_gets(&open.admin(), 2).await;
+    upstream.reply(INDEX, Reply::status(401));
+    assert_gets(&open.admin(), 2).await;
+    assert_eq!(count_objects(&open), 1, "the record contains the index");
 
-    upgrade(&mut open, 1..3).await;
-    wait_for_object(&open).await;
     import(&closed, &export(&open, "bundle.tar", 0).await, &[]).await;
     assert_gets(&closed.admin(), 2).await;
     let of_old_release = export(&closed, "old.tar", 0).await;
+    open.nodes[0].upgrade().await;
+    wait_for_object(&open).await;
 
     // The first backup is from the old release, and the second one from a record with an object.
     for _ in 0..2 {
         back_up(&closed).await;
-        closed.nodes[0].use_binary(None);
+        closed.nodes[0].use_this_release();
+        closed.nodes[0].write_config();
         restore(&mut closed).await;
         wait_for_object(&closed).await;
         std::fs::remove_dir_all(place(&closed)).expect("a backup");
@@ -189,14 +186,6 @@ async fn bundles_and_backups_carry_files_above_120_mib() {
     back_up(&closed).await;
     restore(&mut closed).await;
     assert!(get(&closed.admin(), "disk.iso").await.body == content);
-}
-
-async fn upgrade(cluster: &mut Cluster, places: std::ops::Range<usize>) {
-    for node in &mut cluster.nodes[places] {
-        node.stop().await;
-        node.use_binary(None);
-        node.start_and_wait().await;
-    }
 }
 
 async fn wait_for_object(cluster: &Cluster) {

@@ -231,11 +231,3 @@ async fn refusals_come_before_the_body(cluster: &Cluster, alice: &Client, bob: &
         );
     }
 }
-
-#[tokio::test(flavor = "multi_thread")]
-async fn uploads_wait_for_their_feature_level() {
-    let cluster = serving_files(1).set("cluster.feature_level_max", 20).start().await;
-    let refused = put(&cluster.admin(), PUMP, "abc", &[]).await;
-    assert!(refused.text().contains("level 21"), "{}", refused.text());
-    assert!(objects_in(&cluster.store()).is_empty());
-}

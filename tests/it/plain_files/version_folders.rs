@@ -1,9 +1,7 @@
 //! A folder inside a version belongs to that version, and what was stored or allowed before stays so.
 
-use cratekeeper_domain::{Checksum, NEWEST_LEVEL};
-use cratekeeper_tests::{
-    Client, Cluster, IdentityProvider, older_release, serving_files, wait_until,
-};
+use cratekeeper_domain::Checksum;
+use cratekeeper_tests::{Client, Cluster, IdentityProvider, serving_files};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -11,7 +9,6 @@ use tokio::net::TcpStream;
 use super::own_uploads::{assert_answer, head, put};
 use crate::imported_versions::Old;
 use crate::packages::names::trusted_job;
-use crate::rolling::change;
 
 /// Uploads `PACKAGE VERSION NAME`, and expects this reading of the path. The content is the path.
 async fn store(client: &Client, reading: &str) {
@@ -217,35 +214,19 @@ async fn no_url_gets_two_files(cluster: &Cluster, alice: &Client) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_reinterprets_no_stored_package() {
-    let Some(older) = older_release("0.5.0") else {
-        return;
-    };
-    let setup = serving_files(3).set("node.drain_linger_seconds", 0);
-    let mut cluster = setup.binary(&older).start().await;
+    let Some(setup) = serving_files(1).at_old_level(21) else { return };
+    let mut cluster = setup.start().await;
     cluster.admin().publisher("alice").await;
     let alice = cluster.admin().token_for("alice", &["file:cli/*", "file:python/3.11"]).await;
-    let mut stored =
-        vec!["cli/1.0/linux amd64 cli", "cli/latest linux cli", "python/3.11 7 python"];
+    let stored = ["cli/1.0/linux amd64 cli", "cli/1.1 linux cli", "python/3.11 7 python"];
     for reading in stored.iter().chain(&["cli/0.9 linux cli"]) {
         store(&alice, reading).await;
     }
     cluster.cli("package remove file:cli/0.9 linux --message broken").ok().await;
 
-    for (place, reading) in ["cli/1.1 linux cli", "cli/1.2 linux cli"].into_iter().enumerate() {
-        change(&mut cluster, place, None).await;
-        store(&cluster.admin_at(place).with_token(alice.token()), reading).await;
-        let path = reading.replace(' ', "/");
-        assert_eq!(read(&cluster.admin_at(2), &path).await, path);
-        stored.push(reading);
-    }
-    change(&mut cluster, 2, None).await;
-    let upgraded = cluster.admin_at(2);
-    wait_until("the level rises", async || {
-        upgraded.cluster().await["feature_level"] == NEWEST_LEVEL
-    })
-    .await;
+    cluster.nodes[0].upgrade().await;
 
-    let client = upgraded.with_token(alice.token());
+    let client = cluster.admin().with_token(alice.token());
     for reading in
         ["cli 1.3 linux/cli", "cli 1.0 mac/cli", "python/3.11 8 python"].iter().chain(&stored)
     {

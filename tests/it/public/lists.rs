@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use cratekeeper_tests::Lists::Npm;
 use cratekeeper_tests::lab::MINUTE;
 use cratekeeper_tests::{
-    Answer, Client, Cluster, NpmPackage, NpmUpstream, Setup, UpstreamFault, checked_list,
-    mirroring_npm, npm_tarball_path, wait_until,
+    Answer, Client, Cluster, NpmPackage, NpmUpstream, UpstreamFault, checked_list, mirroring_npm,
+    npm_tarball_path,
 };
 use futures::future::join_all;
 use reqwest::Method;
@@ -147,34 +147,6 @@ async fn a_token_for_some_packages_gets_no_public_ones() {
             admin.with_token(&secret).get(path).await.expect_status(status);
         }
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_upgraded_registry_says_what_public_packages_need() {
-    let upstream = upstream_with(&["1.0.0"]).await;
-    let setup = Setup::nodes(1).set("cluster.feature_level_max", 11);
-    let mut cluster = setup.start().await;
-    cluster.nodes[0].stop().await;
-    cluster.nodes[0].set("packages.formats", vec!["npm"]);
-    cluster.nodes[0].set("upstream.npm", upstream.settings());
-    cluster.nodes[0].start_and_wait().await;
-    let admin = cluster.admin();
-    let is_refused = async |reason: &str| {
-        let answer = admin.get(&Npm.path(PAD)).await;
-        answer.expect_status(503);
-        answer.text().contains(reason)
-    };
-    assert!(is_refused("feature level 14").await);
-    assert!(upstream.requests().is_empty());
-    cluster.nodes[0].stop().await;
-    cluster.nodes[0].unset("cluster.feature_level_max");
-    cluster.nodes[0].start_and_wait().await;
-    wait_until("the level rises", async || admin.get(&Npm.path(PAD)).await.status == 200).await;
-    assert_eq!(Npm.versions(&Npm.list(&admin, PAD).await), ["1.0.0"]);
-
-    // The registry began before there were namespaces.
-    let bob = admin.publisher_of("bob", &["npm:*"]).await;
-    bob.publish(&NpmPackage::new("@types/node", "1.0.0")).await.expect_status(403);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,9 +1,7 @@
 //! Each Python name has one owner in all its spellings, and its list has two forms.
 
 use cratekeeper_tests::Lists::Python;
-use cratekeeper_tests::{
-    Client, Cluster, PypiUpstream, PythonFile, Wheel, mirroring_python, wait_until,
-};
+use cratekeeper_tests::{Client, Cluster, PypiUpstream, PythonFile, Wheel, mirroring_python};
 
 use super::files::{get_with, path};
 use super::use_file;
@@ -90,23 +88,11 @@ async fn only_a_claim_takes_a_public_name(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn public_python_lists_need_level_15_and_then_have_two_forms() {
+async fn public_python_lists_have_two_forms() {
     let upstream = PypiUpstream::start().await;
     upstream.add(&Wheel::new("tool", "1.0"));
-    let setup = mirroring_python(1, &upstream).set("cluster.feature_level_max", 14);
-    let mut cluster = setup.start().await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let client = cluster.admin();
-    let early = Python.get(&client, "tool").await;
-    early.expect_status(503);
-    assert!(early.text().contains("feature level 15"), "{}", early.text());
-    assert_eq!(upstream.requests().len(), 0);
-
-    let node = &mut cluster.nodes[0];
-    node.stop().await;
-    node.unset("cluster.feature_level_max");
-    node.start_and_wait().await;
-    let is_enabled = async || Python.get(&client, "tool").await.status == 200;
-    wait_until("the level has risen", is_enabled).await;
 
     let json = Python.get(&client, "tool").await;
     Python.get_again(&client, &json, "tool").await.expect_status(304);

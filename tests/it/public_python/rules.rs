@@ -5,7 +5,6 @@ use std::time::Duration;
 use cratekeeper_tests::Lists::Python;
 use cratekeeper_tests::{
     Client, Cluster, PypiUpstream, PythonFile, Wheel, ago, checked_list, mirroring_python,
-    wait_until,
 };
 use serde_json::json;
 
@@ -164,28 +163,4 @@ async fn each_condition_matches_its_python_versions() {
     for (wheel, expected) in [(&free, 200), (&strict, 403), (&silent, 403)] {
         assert_eq!(status(&admin, wheel).await, expected, "{}", wheel.file_name());
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn nothing_about_python_is_recorded_before_its_feature_level() {
-    let upstream = PypiUpstream::start().await;
-    let wheel = Wheel::new("tool", "1.0");
-    upstream.add(&wheel);
-    let setup = mirroring_python(1, &upstream).set("cluster.feature_level_max", 14);
-    let mut cluster = setup.start().await;
-    let admin = cluster.admin();
-    let reason = "public Python packages need feature level 15";
-    let early = admin.get(&path(&wheel)).await;
-    assert!(early.text().contains(reason), "{early:?}");
-    let exception = ["policy", "allow", "pypi/tool@1.0", "--reason", "SEC-1"];
-    let refused = cluster.cli(&exception).fails().await;
-    assert!(refused.contains(reason), "{refused}");
-    assert!(upstream.requests().is_empty());
-
-    let node = &mut cluster.nodes[0];
-    node.kill();
-    node.unset("cluster.feature_level_max");
-    node.start_and_wait().await;
-    wait_until("the mirror works", async || status(&admin, &wheel).await == 200).await;
-    cluster.cli(&exception).ok().await;
 }

@@ -251,19 +251,6 @@ async fn skopeo_prints_the_reason(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn at_level_14_releases_are_yanked_but_not_blocked() {
-    let setup = serving_all(1).set("cluster.feature_level_max", 14);
-    let cluster = setup.start().await;
-    let admin = cluster.admin();
-    publish(&admin, &["1.0.0"]).await;
-    admin.image("shop/api").push("1", &small_image(1)).await;
-    let arguments = format!("anvils {API} --yank --block --yes --reason SEC-77");
-    let Outcome { success, stdout, .. } = run(recall_at(&cluster, 0, &arguments)).await;
-    assert!(!success && stdout.contains("blocking an image needs feature level 15"), "{stdout}");
-    assert_eq!(changes(&admin, 0).await, ["version_yanked 1.0.0"]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn an_own_version_includes_its_local_versions_and_platforms() {
     let setup = Setup::nodes(1).set("packages.formats", vec!["pypi", "gem"]);
     let cluster = setup.start().await;

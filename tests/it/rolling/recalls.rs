@@ -1,14 +1,12 @@
 //! Records of downloads and denials of the previous release count during a rolling upgrade, and after it.
 
-use std::path::Path;
-
 use cratekeeper_domain::NEWEST_LEVEL;
 use cratekeeper_tests::{
-    Client, NpmPackage, npm_tarball_path, older_release, previous_release, small_image, wait_until,
+    Client, NpmPackage, npm_tarball_path, previous_release, small_image, wait_until,
 };
 use serde_json::{Value, json};
 
-use super::{change, feature_level};
+use super::change;
 use crate::recall::calendar::Calendar;
 use crate::recall::{Company, Services, listed, recall_with_all_nodes};
 
@@ -17,9 +15,6 @@ const DEBUG: &str = "npm/debug@4.4.2";
 /// Downloaded through each node at each stage.
 const CHALK: &str = "npm/chalk@5.6.1";
 const API: &str = "gitlab:shop/api";
-
-/// Returns a field of a recall as a text that is equal in both releases.
-type Normalize = fn(&Value) -> String;
 
 /// What all nodes must answer.
 struct Expected {
@@ -31,26 +26,7 @@ struct Expected {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_changes_no_recall_and_no_denial() {
-    if let Some(previous) = previous_release() {
-        upgrade_and_compare(previous, Value::to_string).await;
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_from_0_5_0_change_no_recall_and_no_denial() {
-    if let Some(older) = older_release("0.5.0") {
-        upgrade_and_compare(&older, Value::to_string).await;
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_from_0_4_0_change_no_recall_and_no_denial() {
-    if let Some(older) = older_release("0.4.0") {
-        upgrade_and_compare(&older, in_new_words).await;
-    }
-}
-
-async fn upgrade_and_compare(previous: &Path, normalize: Normalize) {
+    let Some(previous) = previous_release() else { return };
     let services = Services::start().await;
     let setup = services.setup(3).set("node.drain_linger_seconds", 0);
     let (mut company, calendar) = Calendar::start(setup.binary(previous), services).await;
@@ -58,20 +34,20 @@ async fn upgrade_and_compare(previous: &Path, normalize: Normalize) {
 
     for (place, binary) in [(0, None), (1, None), (0, Some(previous)), (2, None)] {
         change(&mut company.cluster, place, binary).await;
-        check_all_nodes(&company, &mut expected, normalize).await;
+        check_all_nodes(&company, &mut expected).await;
     }
 
     change(&mut company.cluster, 0, None).await;
     wait_until("the feature level rises", async || {
-        feature_level(&company.cluster).await == NEWEST_LEVEL
+        company.cluster.admin().cluster().await["feature_level"] == NEWEST_LEVEL
     })
     .await;
-    check_all_nodes(&company, &mut expected, normalize).await;
+    check_all_nodes(&company, &mut expected).await;
 
     // Now all nodes write what they have in memory.
     calendar.go_to(&company, 2).await;
     calendar.wait_for_writes(&company, 2).await;
-    check_all_nodes(&company, &mut expected, normalize).await;
+    check_all_nodes(&company, &mut expected).await;
 
     let (cluster, path) = (&company.cluster, denied_path());
     cluster.cli(&["policy", "deny", DEBUG, "--undo"]).ok().await;
@@ -111,7 +87,7 @@ async fn use_and_deny(company: &Company, calendar: &Calendar) -> Expected {
     Expected { recall: answer, refusal: refusal(&admin).await, projects: Vec::new() }
 }
 
-async fn check_all_nodes(company: &Company, expected: &mut Expected, normalize: Normalize) {
+async fn check_all_nodes(company: &Company, expected: &mut Expected) {
     let clients = company.cluster.admins();
     let path = npm_tarball_path(&NpmPackage::new("chalk", "5.6.1"));
     for client in &clients {
@@ -128,20 +104,10 @@ async fn check_all_nodes(company: &Company, expected: &mut Expected, normalize: 
         let answer = recall_with_all_nodes(client, DEBUG).await;
         // Later releases may add fields.
         for (field, value) in expected.recall.as_object().expect("an object") {
-            let (actual, wanted) = (normalize(&answer[field]), normalize(value));
-            assert_eq!(actual, wanted, "{field} at node {place}");
+            assert_eq!(&answer[field], value, "{field} at node {place}");
         }
         assert_eq!(refusal(client).await, expected.refusal, "node {place}");
     }
-}
-
-/// Release 0.4.0 has other words in two sentences, and knows neither restorable releases nor lists of contents.
-fn in_new_words(value: &Value) -> String {
-    let old_denial = format!("The rule `{DEBUG} denied` refuses it.");
-    let text = value.to_string().replace("The records show that ", "");
-    text.replace(&old_denial, &format!("The policy denies `{DEBUG}`."))
-        .replace(r#""restorable":false,"#, "")
-        .replace(r#""only_in_lists":false,"#, "")
 }
 
 /// Returns the command in the refusal, which names the version and the rule. The sentences around it differ between releases.

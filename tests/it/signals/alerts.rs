@@ -4,21 +4,22 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use cratekeeper_domain::Feature;
 use cratekeeper_tests::lab::{self, SmallDisk};
-use cratekeeper_tests::{Scrape, Setup, promtool, serving_images, workspace};
+use cratekeeper_tests::{Scrape, Setup, promtool, serving_images, wait_until, workspace};
 
 /// When the rules are evaluated for the last time. Some alerts need three days and two hours.
 const HOURS: u64 = 75;
 const STEP_MINUTES: u64 = 5;
 
-/// Its only voter never needs an answer from others. Images are configured, but the cluster does not have the level for them yet.
+/// Its only voter never needs an answer from others.
 #[tokio::test(flavor = "multi_thread")]
 async fn no_alert_fires_for_an_idle_node() {
-    let setup =
-        serving_images(1).set("cluster.feature_level_max", i64::from(Feature::IMAGES.level) - 1);
-    let cluster = setup.start().await;
+    let cluster = serving_images(1).start().await;
     let node = &cluster.nodes[0];
+    wait_until("the first garbage collection", async || {
+        node.metric("cratekeeper_image_last_sweep_timestamp_seconds").await > Some(0.0)
+    })
+    .await;
     let (before, now) = (samples(&node.metrics().await), samples(&node.metrics().await));
     let rules = workspace().join("deploy/helm/cratekeeper/files/alerts.yaml");
     let mut test = format!(

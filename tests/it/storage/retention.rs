@@ -106,24 +106,6 @@ async fn a_clock_that_is_a_year_ahead_takes_nothing(calendar: &mut Calendar) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rules_wait_for_their_feature_level() {
-    let mut calendar = Calendar::start(Setup::nodes(1).set("cluster.feature_level_max", 22)).await;
-    publish_nightlies(&calendar.cluster.admin(), 2).await;
-    calendar.apply(&rules(1)).await;
-    calendar.pass_days(20).await;
-    let shown = calendar.cluster.cli("retention show").ok().await;
-    assert!(shown.contains("Nothing is marked or deleted below feature level 23"), "{shown}");
-
-    let node = &mut calendar.cluster.nodes[0];
-    node.stop().await;
-    assert!(!node.said().contains("the retention run"), "{}", node.said());
-    node.unset("cluster.feature_level_max");
-    node.start_and_wait().await;
-    calendar.wait_for_run().await;
-    assert_left(&calendar.marked(KIT).await, &[1]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_run_needs_the_downloads_of_all_nodes_and_the_time_of_most() {
     let mut calendar = Calendar::start(Setup::nodes(3)).await;
     let admin = calendar.cluster.admin();

@@ -227,14 +227,6 @@ async fn an_unavailable_configuration_stops_only_the_removals_of_its_image() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_rule_is_stored_that_the_previous_release_rejects() {
-    let cluster = Setup::nodes(1).set("cluster.feature_level_max", 21).start().await;
-    let refused = apply(&cluster, RULES.replace(r#""30d""#, "'1y', versions = 'all'"), &[]).await;
-    assert_has(&refused.stderr, &["cannot apply `versions` to images yet", "feature level 23"]);
-    applied(&cluster, RULES, &[]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn prune_leaves_what_an_owner_keeps() {
     let cluster = start().await;
     let image = cluster.admin().image("shop/api");

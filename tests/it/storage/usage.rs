@@ -4,10 +4,9 @@ use std::path::Path;
 
 use cratekeeper_api::{NO_TEAM, Usage, UsageLine};
 use cratekeeper_tests::{
-    Client, Cluster, FORMATS, MANAGED_FORMATS, NpmPackage, NpmUpstream, Package, Upstream,
-    digest_of, docs_archive, mirrored_crate_path, mirroring_crates, older_release,
-    previous_release, sample_id, serving_everything, serving_older_formats, small_image,
-    small_index, wait_for, wait_until,
+    Client, Cluster, FORMATS, NpmPackage, NpmUpstream, Package, Upstream, digest_of, docs_archive,
+    mirrored_crate_path, mirroring_crates, previous_release, sample_id, serving_everything,
+    small_image, small_index, wait_for, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -63,9 +62,9 @@ async fn equals_the_store(cluster: &Cluster, when: &str) -> (u64, u64) {
 }
 
 /// Publishes two versions in each format.
-async fn publish_everything(admin: &Client, formats: &[&str]) {
+async fn publish_everything(admin: &Client) {
     for (version, seed) in [("1.0.0", 10), ("1.1.0", 20)] {
-        for format in formats {
+        for format in FORMATS {
             admin.must_publish(&sample_id(format, "kit"), version).await;
         }
         admin.must_publish("anvils", version).await;
@@ -107,7 +106,7 @@ async fn usage_equals_the_store() {
     let is_counted = async || usage(&admin, "").await.total.bytes == mirrored_bytes;
     wait_until("the mirrors count", is_counted).await;
 
-    publish_everything(&admin, &FORMATS).await;
+    publish_everything(&admin).await;
     let (all, _) = equals_the_store(&calendar.cluster, "after publishes").await;
     let first = usage(&admin, "").await;
     assert_eq!((first.total.bytes, first.total.growth_bytes), (all, all as i64));
@@ -176,7 +175,7 @@ async fn usage_equals_the_store_after_an_upgrade() {
         return;
     };
     let mut cluster = serving_everything().with_docs_host().binary(previous).start().await;
-    publish_everything(&cluster.admin(), &FORMATS).await;
+    publish_everything(&cluster.admin()).await;
     let before = stored_bytes(&cluster);
 
     let node = &mut cluster.nodes[0];
@@ -185,36 +184,6 @@ async fn usage_equals_the_store_after_an_upgrade() {
     node.start_and_wait().await;
 
     assert_eq!(equals_the_store(&cluster, "after an upgrade").await, (before, 0));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn usage_catches_up_after_an_upgrade_from_0_4_0() {
-    let Some(previous) = older_release("0.4.0") else {
-        return;
-    };
-    let mut cluster =
-        serving_older_formats().with_docs_host().faulty().binary(&previous).start().await;
-    let admin = cluster.admin();
-    publish_everything(&admin, &MANAGED_FORMATS).await;
-    let before = stored_bytes(&cluster);
-
-    let node = &mut cluster.nodes[0];
-    node.stop().await;
-    node.use_binary(None);
-    node.hold_up("rows-before-catch-up=pause").await;
-    node.start_and_wait().await;
-    let early = admin.get("/api/v1/usage").await.expect_ok("usage").json();
-    assert_eq!((&early["known"], &early["store"]), (&json!(false), &json!(null)));
-    node.disarm().await;
-
-    assert_eq!(equals_the_store(&cluster, "after an upgrade").await, (before, 0));
-    let total = usage(&admin, "").await.total;
-    assert_eq!((total.bytes, total.freed_bytes), (before, Some(0)));
-    admin.must_publish(UI, "1.0.0").await;
-    equals_the_store(&cluster, "after a later publish").await;
-
-    cluster.nodes[0].stop().await;
-    cluster.nodes[0].verify_derived_data("after the rows have caught up").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

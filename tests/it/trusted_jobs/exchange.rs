@@ -17,9 +17,7 @@ const AGENT: (&str, &str) = ("user-agent", "crates-io-auth-action/1.0.0");
 #[tokio::test(flavor = "multi_thread")]
 async fn the_exchange_fits_the_official_action() {
     let github = IdentityProvider::start().await;
-    // Nodes of release 0.3 know only tokens that begin a session.
-    let setup = accepting(1, "github", &github).set("cluster.feature_level_max", 11);
-    let mut cluster = setup.not_started();
+    let mut cluster = accepting(1, "github", &github).not_started();
     // Only a reverse proxy, which this test leaves out, would need the path.
     let registry = format!("{}/rust/crates", cluster.public_url);
     cluster.nodes[0].set("http.public_url", format!("{registry}/"));
@@ -46,9 +44,6 @@ async fn the_exchange_fits_the_official_action() {
     late["groups_direct"] = json!(vec!["acme/tools/".repeat(8); 200]);
     let late = admin.with_token(&github.job_token(&late, audience));
     late.get("/api/v1/teams").await.expect_ok("a token that has just expired");
-    // Other nodes may not know this form yet.
-    let later_form = format!("ck_job_{}", github.job_token(&job, audience));
-    admin.with_token(&later_form).get("/api/v1/teams").await.expect_status(401);
     let exchanged = exchange(&anonymous, &github.job_token(&job, audience)).await;
     let exchanged = exchanged.expect_ok("the exchange").json();
     let token = exchanged["token"].as_str().expect("a token");

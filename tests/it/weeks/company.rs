@@ -14,6 +14,7 @@ use super::calendar::{Calendar, EVENING_HOUR, MORNING_HOUR};
 use super::messages::SECRET;
 use super::world::World;
 use super::{UPGRADE_ENDS, storage};
+use crate::without_quorum::LIMIT_KEY;
 
 pub(super) const BACKUPS: &str = "s3://backups/production";
 /// Its place among the nodes.
@@ -105,6 +106,7 @@ fn with_all_features(world: &World, directory: &Path) -> Setup {
         .set("webhook.ci", world.receiver.signed_settings(directory, &[SECRET]))
         .set("backup.to", BACKUPS)
         .set("backup.every", "30s")
+        .set(LIMIT_KEY, 14_400)
         // Garbage collection deletes as early as it can.
         .set("images.restorable_days", 0)
 }
@@ -115,11 +117,7 @@ async fn install(setup: Setup, scratch: Scratch) -> Option<Cluster> {
     let url = format!("http://{address}");
     let starting = setup.start_in_with(scratch, |cluster| {
         cluster.named_url = Some(url.clone());
-        // The harness omits these keys from the configuration files of older releases.
-        cluster.nodes[REPLICA].env("CRATEKEEPER_NODE__ROLE", "reader");
-        for node in &mut cluster.nodes {
-            node.env("CRATEKEEPER_NODE__DRAIN_LINGER_SECONDS", "1");
-        }
+        cluster.nodes[REPLICA].set("node.role", "reader");
     });
     let mut cluster = starting.await;
     cluster.nodes[REPLICA].start();

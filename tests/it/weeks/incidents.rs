@@ -1,17 +1,15 @@
 //! The days that differ from the others: a denial, the upgrade and malware.
 
 use cratekeeper_domain::NEWEST_LEVEL;
-use cratekeeper_tests::{Cluster, Node, wait_until};
+use cratekeeper_tests::{Cluster, wait_until};
 
 use super::calendar::NOON_HOUR;
 use super::company::{Company, REPLICA};
 use super::world::{DEPENDENCY, public_paths, version_of};
-use crate::without_quorum::LIMIT_KEY;
+use crate::previous_release::PREVIOUS_LEVEL;
 
 /// The prefix of the IDs under which OSV reports the malware.
 pub(super) const ADVISORY: &str = "MAL-2027-7";
-/// The highest feature level of release 0.6.0.
-const OLD_LEVEL: u32 = 23;
 
 pub(super) async fn deny_yesterdays_dependency(company: &mut Company) {
     let yesterday = company.today - 1;
@@ -24,29 +22,26 @@ pub(super) async fn deny_yesterdays_dependency(company: &mut Company) {
 
 /// Both releases then serve a whole day together, and the new one leads.
 pub(super) async fn upgrade_two_nodes(company: &mut Company) {
-    restart(&mut company.cluster, &[0, 1], |node| node.use_binary(None)).await;
+    upgrade(&mut company.cluster, &[0, 1]).await;
     company.cluster.transfer_leader(0).await;
 }
 
 pub(super) async fn upgrade_the_rest(company: &mut Company) {
     let admin = company.cluster.admin();
-    assert_eq!(admin.cluster().await["feature_level"], OLD_LEVEL);
+    assert_eq!(admin.cluster().await["feature_level"], PREVIOUS_LEVEL);
 
-    restart(&mut company.cluster, &[2, REPLICA], |node| node.use_binary(None)).await;
+    upgrade(&mut company.cluster, &[2, REPLICA]).await;
     wait_until("the feature level rises", async || {
         admin.cluster().await["feature_level"] == NEWEST_LEVEL
     })
     .await;
-
-    // The old release rejects this key.
-    restart(&mut company.cluster, &[0, 1, 2, REPLICA], |node| node.set(LIMIT_KEY, 14_400)).await;
 }
 
-async fn restart(cluster: &mut Cluster, places: &[usize], change: fn(&mut Node)) {
+async fn upgrade(cluster: &mut Cluster, places: &[usize]) {
     for &place in places {
         let node = &mut cluster.nodes[place];
         node.stop().await;
-        change(node);
+        node.use_binary(None);
         node.start();
         cluster.wait_members(3, 1).await;
     }

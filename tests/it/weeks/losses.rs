@@ -92,7 +92,7 @@ pub(super) async fn lose_the_bucket_and_refill_it(company: &mut Company) {
     messages::wait_for_message(company, "version.published", UNANNOUNCED, is_meant).await;
 }
 
-/// Only the buckets survive. Release 0.6.0 has written the first part of the backup.
+/// Only the buckets survive. The previous release has written the first part of the backup.
 pub(super) async fn lose_all_volumes_and_restore(company: &mut Company) {
     let history = company.cluster.admin().history().await;
     wait_for_backup_with_packages(company).await;

@@ -4,9 +4,7 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::HOUR;
-use cratekeeper_tests::{
-    Cli, Cluster, S3Server, Scratch, Setup, wait_until, wait_until_within, within,
-};
+use cratekeeper_tests::{Cluster, S3Server, Scratch, Setup, wait_until, wait_until_within, within};
 use reqwest::Method;
 
 use super::{
@@ -77,19 +75,16 @@ async fn restarts_and_a_clock_set_back_never_extend_the_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tokens_need_a_quorum_by_default_and_at_feature_level_25() {
-    let by_default = Setup::nodes(3);
-    for nodes in [by_default, setup(3).set("cluster.feature_level_max", 25)] {
-        let mut cluster = nodes.start().await;
-        prepare(&cluster, 1).await;
+async fn tokens_need_a_quorum_by_default() {
+    let mut cluster = Setup::nodes(3).start().await;
+    prepare(&cluster, 1).await;
 
-        kill_others(&mut cluster);
-        wait_refusing(&cluster).await;
-        assert_keeps_refusing(&cluster).await;
+    kill_others(&mut cluster);
+    wait_refusing(&cluster).await;
+    assert_keeps_refusing(&cluster).await;
 
-        restart(&mut cluster.nodes[0]).await;
-        assert_keeps_refusing(&cluster).await;
-    }
+    restart(&mut cluster.nodes[0]).await;
+    assert_keeps_refusing(&cluster).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -158,21 +153,4 @@ async fn an_older_copy_of_a_volume_never_serves_reads() {
     })
     .await;
     refuses(&mut cluster, 0, &["is an older copy"]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_low_feature_level_causes_a_warning() {
-    const WARNING: &str = "has no effect below feature level 26";
-    let cluster = setup(1).set("cluster.feature_level_max", 25).start().await;
-    let node = &cluster.nodes[0];
-    wait_until("the node logs the warning", async || node.said().contains(WARNING)).await;
-
-    for (level, seconds, warns) in [(25, 60, true), (26, 60, false), (25, 0, false)] {
-        let check = Cli::new("config check --config").arg(node.config()).args([
-            format!("--set=cluster.feature_level_max={level}"),
-            format!("--set={LIMIT_KEY}={seconds}"),
-        ]);
-        let printed = check.succeeds().await.stderr;
-        assert_eq!(printed.contains(WARNING), warns, "{level}, {seconds}: {printed}");
-    }
 }

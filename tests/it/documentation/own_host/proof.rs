@@ -1,40 +1,36 @@
 //! The proof in the cookie for documentation, which readers of events cannot compute.
 
-use cratekeeper_domain::{Checksum, Feature, NEWEST_LEVEL};
+use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{Scratch, Setup, Visitor, wait_until};
 
 use super::{COOKIE, Site};
 
-const LEVEL_MAX: &str = "cluster.feature_level_max";
-
 #[tokio::test(flavor = "multi_thread")]
 async fn hashes_from_events_open_no_documentation() {
-    let setup = Setup::nodes(1).spares(1).set(LEVEL_MAX, Feature::DOCS_PROOF.level - 1);
+    let setup = Setup::nodes(1).spares(1);
     let mut site = Site::start(setup, Scratch::new(), "docs").await;
     let (alice, bob) = site.publish_two().await;
     let replica = &mut site.cluster.nodes[1];
     replica.set("node.role", "reader");
-    replica.unset(LEVEL_MAX);
     replica.start_and_wait().await;
 
-    // Older nodes accept only the plain hash.
     let (reader, page) = (site.reader(&bob).await, site.page("anvils"));
     let hash = Checksum::of(bob.token().as_bytes()).to_string();
-    assert_eq!(reader.cookie(COOKIE).unwrap(), hash);
+    assert!(reader.cookie(COOKIE).unwrap().starts_with(&format!("{hash}.")));
     reader.get(&page).await.expect_ok("documentation");
 
-    // The restart of the only voter also replaces the key.
+    // The restart of the only voter also replaces the key. The replica adopts it when it issues a cookie.
     let leader = &mut site.cluster.nodes[0];
     leader.kill();
-    leader.unset(LEVEL_MAX);
     leader.start_and_wait().await;
-    let admin = site.cluster.admin();
-    wait_until("the level rises", async || admin.cluster().await["feature_level"] == NEWEST_LEVEL)
-        .await;
-    wait_until("the old cookie ends", async || reader.get(&page).await.status == 302).await;
+    wait_until("the old cookie ends", async || {
+        site.reader(&alice).await;
+        reader.get(&page).await.status == 302
+    })
+    .await;
     let back = pass_admission(&reader, &page).await;
     assert!(page.ends_with(reader.get(&back).await.target()));
-    reader.get(&page).await.expect_ok("documentation with a proof");
+    reader.get(&page).await.expect_ok("documentation with a new proof");
 
     let other = site.reader(&alice).await.cookie(COOKIE).unwrap();
     let (_, other_proof) = other.split_once('.').unwrap();

@@ -1,10 +1,9 @@
-//! Packages, owners, tokens and pipelines that release 0.3.0 has stored, before there were namespaces.
+//! Packages, owners, tokens and pipelines from before there were namespaces.
 
-use cratekeeper_domain::NEWEST_LEVEL;
-use cratekeeper_tests::{Cluster, IdentityProvider, MANAGED_FORMATS, older_release, wait_until};
+use cratekeeper_tests::{Client, Cluster, IdentityProvider, MANAGED_FORMATS, Setup};
 
 use super::versions::refused;
-use super::{claim, in_each_format, owners, team_of_alice, trusted_job, trusting};
+use super::{claim, in_each_format, owners, team_of_alice, trusted_job};
 
 fn in_older_formats(name: &str) -> Vec<String> {
     let mut ids = in_each_format(name);
@@ -12,21 +11,27 @@ fn in_older_formats(name: &str) -> Vec<String> {
     ids
 }
 
-/// Returns `None` if the release cannot be built.
+/// Returns `None` if the previous release cannot be built.
 async fn without_namespaces(gitlab: &IdentityProvider) -> Option<Cluster> {
-    let formats = [&MANAGED_FORMATS[..], &["image"]].concat();
-    let setup = trusting(gitlab).set("packages.formats", formats);
-    Some(setup.binary(&older_release("0.3.0")?).start().await)
+    let setup = Setup::nodes(1).set("issuer.gitlab", gitlab.issuer_settings()).at_old_level(11)?;
+    // With this setting for the whole cluster, its start would claim namespaces.
+    let serve = |cluster: &mut Cluster| {
+        cluster.nodes[0].set("packages.formats", [&MANAGED_FORMATS[..], &["image"]].concat());
+    };
+    Some(setup.start_with(serve).await)
+}
+
+async fn publisher(admin: &Client, login: &str) -> Client {
+    let patterns = ["*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*"];
+    admin.publisher(login).await;
+    admin.token_for(login, &patterns).await
 }
 
 async fn upgrade(cluster: &mut Cluster) {
     cluster.nodes[0].stop().await;
     cluster.nodes[0].verify_derived_data("data of the previous release").await;
-    cluster.nodes[0].use_binary(None);
+    cluster.nodes[0].use_this_release();
     cluster.nodes[0].start_and_wait().await;
-    let admin = cluster.admin();
-    wait_until("the level rises", async || admin.cluster().await["feature_level"] == NEWEST_LEVEL)
-        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -36,41 +41,18 @@ async fn released_packages_keep_their_owners() {
         return;
     };
     let admin = cluster.admin();
-    let alice = admin.publisher_of_everything("alice").await;
-    let bob = admin.publisher_of_everything("bob").await;
-    let mut packages = in_older_formats("kit");
-    packages.extend(
-        [
-            "maven:com.acme:Kit",
-            "go:example.com/acme/Kit",
-            "gem:Acme-Kit",
-            "go:example.com/acme/kit/tools",
-        ]
-        .map(str::to_owned),
-    );
-    let of_alice = in_older_formats("kit");
-    let people = |id: &String| {
-        if of_alice.contains(id) { ("alice", &alice, &bob) } else { ("bob", &bob, &alice) }
-    };
+    let alice = publisher(&admin, "alice").await;
+    let bob = publisher(&admin, "bob").await;
+    let packages = in_older_formats("kit");
     for id in &packages {
-        people(id).1.must_publish(id, "1.0.0").await;
+        alice.must_publish(id, "1.0.0").await;
     }
     upgrade(&mut cluster).await;
 
     for id in &packages {
-        let (login, owner, other) = people(id);
-        owner.must_publish(id, "1.1.0").await;
-        refused(other, id, 403, &format!("owned by {login}")).await;
-        assert_eq!(owners(owner, id).await, login, "{id}");
-    }
-    refused(&bob, "maven:com.acme:KIT", 409, "use that spelling").await;
-    // `go` does not confuse the two spellings, so each owner decides about the paths below theirs.
-    for (next, owner, other) in
-        [("go:example.com/acme/kit/v2", &alice, &bob), ("go:example.com/acme/Kit/v3", &bob, &alice)]
-    {
-        let version = format!("{}.0.0", &next[next.len() - 1..]);
-        assert_eq!(other.publish_version(next, &version).await.status, 403, "{next}");
-        owner.must_publish(next, &version).await;
+        alice.must_publish(id, "1.1.0").await;
+        refused(&bob, id, 403, "owned by alice").await;
+        assert_eq!(owners(&alice, id).await, "alice", "{id}");
     }
     cluster.assert_explained().await;
 }
@@ -82,7 +64,7 @@ async fn an_upgraded_registry_requires_namespaces_and_lists_the_missing_ones() {
         return;
     };
     let admin = cluster.admin();
-    let bob = admin.publisher_of_everything("bob").await;
+    let bob = publisher(&admin, "bob").await;
     for id in in_older_formats("kit") {
         bob.must_publish(&id, "1.0.0").await;
     }
@@ -124,7 +106,7 @@ async fn an_upgrade_lets_no_job_create_packages_of_a_team() {
         return;
     };
     let admin = cluster.admin();
-    let alice = admin.publisher_of_everything("alice").await;
+    let alice = publisher(&admin, "alice").await;
     team_of_alice(&cluster, "acme").await;
     let job = trusted_job(&cluster, &gitlab, &alice, &in_older_formats("*")).await;
     job.must_publish("pypi:acme-kit", "1.0.0").await;

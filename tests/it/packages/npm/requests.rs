@@ -1,8 +1,6 @@
 //! Single requests of npm's clients and of update bots: one version, other addresses of the registry, scopes of tokens, and errors.
 
-use cratekeeper_tests::{
-    Answer, Client, Cluster, NpmPackage, PUBLISHER_SCOPES, Setup, serving_npm,
-};
+use cratekeeper_tests::{Answer, Client, Cluster, NpmPackage, PUBLISHER_SCOPES, serving_npm};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -29,21 +27,6 @@ async fn requests_for_npm_packages_get_exact_answers() {
     mistakes_in_settings_are_explained(&cluster, &alice).await;
     names_without_a_scope_need_a_claim(&cluster).await;
     packages_without_versions_are_explained(&alice).await;
-}
-
-/// Nodes of 0.3.0 would stop at the first event about such a package.
-#[tokio::test(flavor = "multi_thread")]
-async fn npm_names_without_a_scope_wait_for_older_nodes() {
-    let setup = Setup::nodes(1).set("cluster.feature_level_max", 11);
-    // With this setting for the whole cluster, its start would claim a namespace.
-    let serve = |cluster: &mut Cluster| cluster.nodes[0].set("packages.formats", vec!["npm"]);
-    let cluster = setup.start_with(serve).await;
-    let admin = cluster.admin();
-    let refused = admin.publish(&NpmPackage::new("acme-ui", "1.0.0")).await;
-    let reason = "npm packages without a scope need feature level 12";
-    assert!(refused.text().contains(reason), "{}", refused.text());
-    let scoped = NpmPackage::new("@acme/ui", "1.0.0");
-    admin.publish(&scoped).await.expect_ok("a scope");
 }
 
 async fn versions_and_tags_have_addresses(alice: &Client) {
