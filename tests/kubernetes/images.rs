@@ -2,12 +2,11 @@
 
 use std::path::Path;
 
-use cratekeeper_tests::{cratekeeper, previous_release};
+use cratekeeper_tests::{cratekeeper, previous_release, previous_version};
 
 use crate::harness::{Terminal, block};
 
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
-pub(crate) const PREVIOUS_VERSION: &str = "0.7.0";
 
 /// This runs before the cluster starts, because cargo may need the network.
 #[test]
@@ -26,7 +25,7 @@ async fn the_images_can_be_built_and_pushed() {
     terminal.run(base).await;
 
     let previous = previous_release().expect("an earlier test has built it");
-    build(&terminal, previous, PREVIOUS_VERSION).await;
+    build(&terminal, previous, &previous_version()).await;
     build(&terminal, &cratekeeper(), VERSION).await;
     push(&terminal, &format!("cratekeeper:{VERSION}"), "cratekeeper:rebuilt").await;
     push(&terminal, &format!("cratekeeper:{VERSION}"), "cratekeeper:v1").await;

@@ -12,5 +12,6 @@ mod members;
 mod options;
 mod outages;
 mod recall;
+mod stopped_upgrade;
 mod updates;
 mod upgrades;

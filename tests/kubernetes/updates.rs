@@ -1,16 +1,16 @@
 //! Updates of the image and the configuration, and the way back.
 
 use cratekeeper_tests::chart::released_chart;
-use cratekeeper_tests::{ImageContent, NpmPackage, Package, Wheel, figure};
+use cratekeeper_tests::{ImageContent, NpmPackage, Package, Wheel, figure, previous_version};
 use rustix::process::Signal;
 
 use crate::harness::{GUIDE, NODES, Pod, Release, Traffic, block, eventually};
-use crate::images::{PREVIOUS_VERSION, VERSION};
+use crate::images::VERSION;
 use crate::install::add_load_balancer;
 
 /// Retries of the Ingress controller would hide failures.
 pub(crate) const NO_RETRIES: &str = "--set ingress.traefikFailover=false";
-const UPGRADE_GUIDE: &str = "docs/operate/upgrade.md";
+pub(crate) const UPGRADE_GUIDE: &str = "docs/operate/upgrade.md";
 
 scenario!(
     an_update_fails_no_request,
@@ -228,7 +228,7 @@ async fn the_previous_release_upgrades_and_returns_with_its_packages(release: &R
     install_previous_release(release).await;
     let packages = Packages::publish(release).await;
     let level = release.healthy().await.feature_level;
-    assert_eq!(level, 26, "the feature level of {PREVIOUS_VERSION}");
+    assert_eq!(level, cratekeeper_domain::OLDEST_LEVEL, "the level of the previous release");
     let secrets = release.generated_secrets().await;
     let traffic = Traffic::start(release).await;
     let runs = async |version: &str| {
@@ -244,7 +244,7 @@ async fn the_previous_release_upgrades_and_returns_with_its_packages(release: &R
     release.upgrade(&format!("--set config.cluster.feature_level_max={level}")).await;
     assert_eq!(runs(VERSION).await, level);
     release.run("helm rollback crates").await;
-    assert_eq!(runs(PREVIOUS_VERSION).await, level);
+    assert_eq!(runs(&previous_version()).await, level);
     release.upgrade("").await;
     runs(VERSION).await;
     eventually("the cluster has the newest feature level", 60, async || {

@@ -294,6 +294,26 @@ fn autoscaling_starts_with_the_current_read_replicas() {
 }
 
 #[test]
+fn an_upgrade_starts_all_nodes_that_were_scaled_to_zero() {
+    let readers = format!("{NAME}-readers");
+    let fixed = set(&["readReplicas.enabled=true", "readReplicas.replicas=4"]);
+    let fixed = [&THREE[..], &fixed].concat();
+    let newer = set(&["readReplicas.autoscaling.enabled=true", "image.tag=newer"]);
+    let newer = [&fixed[..], &newer].concat();
+    for helm in Helm::installed() {
+        let api = KubeApi::start();
+        api.install(&upgraded(&helm, &api, &fixed).expect("four read replicas"));
+        for name in [NAME, readers.as_str()] {
+            api.change("StatefulSet", name, "/spec/replicas", json!(0));
+        }
+
+        let started = upgraded(&helm, &api, &newer).expect("an upgrade");
+        assert_eq!(started.get("StatefulSet", NAME)["spec"]["replicas"], 3);
+        assert_eq!(started.get("StatefulSet", &readers)["spec"]["replicas"], 2);
+    }
+}
+
+#[test]
 fn static_volumes_keep_their_storage_class() {
     const CLASS: &str = "/spec/volumeClaimTemplates/0/spec/storageClassName";
     let values = set(&["persistence.storageClass=-"]);

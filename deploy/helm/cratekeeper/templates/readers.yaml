@@ -9,9 +9,9 @@ spec:
   {{- if not .Values.readReplicas.autoscaling.enabled }}
   replicas: {{ .Values.readReplicas.replicas }}
   {{- else }}
-  {{- /* The autoscaler decides. Without the running number, Kubernetes would first scale to 1. */}}
+  {{- /* The autoscaler decides. Without the running number, Kubernetes would first scale to 1. An autoscaler never starts a set with 0 replicas. */}}
   {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-  replicas: {{ .spec.replicas }}
+  replicas: {{ default $.Values.readReplicas.autoscaling.minReplicas .spec.replicas }}
   {{- end }}
   {{- end }}
   serviceName: {{ include "cratekeeper.headless" . | quote }}
