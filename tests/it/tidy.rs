@@ -3,6 +3,7 @@
 mod builds;
 mod domain_layers;
 mod first_start;
+mod guides;
 mod manual;
 mod names;
 mod test_runs;
