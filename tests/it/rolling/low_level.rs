@@ -90,8 +90,7 @@ fn at_a_low_level(previous: &Path) -> Setup {
 }
 
 fn start_upgraded(node: &mut Node) {
-    node.unset(LIMIT);
-    node.use_binary(None);
+    node.use_this_release();
     node.start();
 }
 
