@@ -2,7 +2,6 @@
 
 mod audit;
 mod image;
-mod level;
 mod neighbor_search;
 mod objects;
 mod other_readings;
@@ -467,7 +466,7 @@ mod tests {
         assert_eq!(reads(accept().into(), &actor), ["account:alice", "upstream:crates-io/foo-bar"]);
     }
 
-    pub(super) fn accept() -> UpstreamCommand {
+    fn accept() -> UpstreamCommand {
         UpstreamCommand::AcceptChecksum {
             krate: UpstreamCrateId::parse("crates-io/foo-bar").unwrap(),
             version: crate::test_registry::version("1.0.0"),

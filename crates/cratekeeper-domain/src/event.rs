@@ -21,7 +21,7 @@ use crate::retention::{QuotaLevel, RetentionRules, RunSummary, ScheduledDeletion
 pub use audit::{AuditEvent, FindingsEvent, SbomEvent};
 pub use version_change::VersionChange;
 
-/// A fact, stored forever. A new kind of event needs a [feature level](crate::FEATURE_LEVELS), because older releases cannot read it.
+/// A fact, stored forever. A new kind of event needs a new [feature level](crate::NEWEST_LEVEL), because older releases cannot read it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Event {
     Crate(CrateEvent),
@@ -75,7 +75,7 @@ pub enum CrateEvent {
         facts: Box<VersionFacts>,
         checksum: Checksum,
         tarball_bytes: u64,
-        /// When another registry has published the version, if it comes from there. Requires feature level 10.
+        /// When another registry has published the version, if it comes from there.
         published_at_ms: Option<u64>,
     },
     VersionYanked {
@@ -89,7 +89,7 @@ pub enum CrateEvent {
         version: Version,
         reason: String,
     },
-    /// Replaces the documentation that the version had before. Requires feature level 11, like the next one.
+    /// Replaces the documentation that the version had before.
     DocsStored {
         version: Version,
         docs: StoredDocs,
@@ -102,14 +102,13 @@ pub enum CrateEvent {
 /// An event in the stream of a package, about who owns and publishes it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OwnershipEvent {
-    /// Teams require feature level 4.
     OwnerAdded {
         owner: Owner,
     },
     OwnerRemoved {
         owner: Owner,
     },
-    /// If `on` is true, tokens cannot publish the package any more, only jobs. Requires feature level 4.
+    /// If `on` is true, tokens cannot publish the package any more, only jobs.
     OnlyJobsPublish {
         on: bool,
     },
@@ -118,9 +117,9 @@ pub enum OwnershipEvent {
 /// An event in the stream of an image or a file package.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PackageEvent {
-    /// Always the first event in the stream. Reserves the name. Requires feature level 8.
+    /// Always the first event in the stream. Reserves the name.
     PackageCreated,
-    /// The first one of a version also creates it. Images have events of their own. Requires feature level 9, like all events below.
+    /// The first one of a version also creates it. Images have events of their own.
     FilesPublished { upload: Box<Upload> },
     VersionMarked {
         version: String,
@@ -130,15 +129,15 @@ pub enum PackageEvent {
     },
     /// Gives a version of an npm package a name, or removes the name.
     DistTagSet { tag: String, version: Option<String> },
-    /// A retention rule has removed the version. It still names its objects. Requires feature level 19, like all events below.
+    /// A retention rule has removed the version. It still names its objects.
     VersionRetired { version: String, rule: String, restorable_until_ms: u64 },
-    /// The retired version is back, with its mark and its message. From feature level 23 on, also: an owner has canceled its deletion.
+    /// The retired version is back, with its mark and its message. Or an owner has canceled its deletion.
     VersionRestored { version: String },
     /// The removal of the retired version is final.
     VersionExpired { version: String },
     /// No rule removes this version, or the manifest with this digest. Without a reason, rules apply to it again.
     KeepSet { release: String, reason: Option<String> },
-    /// A rule has marked these versions, or the manifests with these digests. Requires feature level 23, like the next one.
+    /// A rule has marked these versions, or the manifests with these digests.
     DeletionScheduled { releases: Vec<String>, deletion: ScheduledDeletion },
     /// The daily run has found that no rule removes these marked releases anymore.
     DeletionCanceled { releases: Vec<String> },
@@ -155,7 +154,7 @@ pub struct Upload {
     pub facts: Vec<u8>,
     /// Build of a Maven snapshot, such as `20261222.101500-3`. Clients can only get files of the newest builds. Empty for all other versions.
     pub build: String,
-    /// By the name of each file, if they come from another registry. Otherwise empty. Requires feature level 17.
+    /// By the name of each file, if they come from another registry. Otherwise empty.
     pub imported: BTreeMap<String, FileOrigin>,
 }
 
@@ -170,7 +169,7 @@ impl Upload {
     }
 }
 
-/// An event in the stream of an image, about its content. Requires feature level 8.
+/// An event in the stream of an image, about its content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ImageEvent {
     /// The image has this blob: a layer, a configuration, or a file. If it had it before, it is now in another object.
@@ -199,7 +198,7 @@ pub enum ImageEvent {
         digests: Vec<ContentDigest>,
     },
     /// An administrator has forbidden pulls and pushes of the manifest, and of its platforms if it is an index. The block outlasts the removal of the
-    /// manifest. Requires feature level 15, like the next one.
+    /// manifest.
     ManifestBlocked {
         digest: ContentDigest,
         reason: String,
@@ -207,8 +206,7 @@ pub enum ImageEvent {
     ManifestUnblocked {
         digest: ContentDigest,
     },
-    /// A retention rule has removed the manifest and its tags. It still names its object and its blobs. Requires feature level 19, like all events
-    /// below.
+    /// A retention rule has removed the manifest and its tags. It still names its object and its blobs.
     ManifestRetired {
         digest: ContentDigest,
         tags: Vec<Tag>,
@@ -216,7 +214,7 @@ pub enum ImageEvent {
         restorable_until_ms: u64,
     },
     /// The retired manifest is back, with those of its tags that no one has set since. A push of a retired manifest also begins with this event.
-    /// From feature level 23 on, also: an owner has canceled the deletion of the manifest with these tags.
+    /// Or an owner has canceled the deletion of the manifest with these tags.
     ManifestRestored {
         digest: ContentDigest,
         tags: Vec<Tag>,
@@ -249,8 +247,7 @@ pub enum AccountEvent {
     TokenRevoked {
         token: TokenId,
     },
-    /// The person with this identity can sign in to the account. Replaces the identity that it had before. Requires feature level 4, like
-    /// all events below.
+    /// The person with this identity can sign in to the account. Replaces the identity that it had before.
     IdentityLinked {
         identity: IdentityHash,
     },
@@ -269,7 +266,7 @@ pub enum AccountEvent {
     SessionsEnded,
 }
 
-/// An event in the stream `access`. Requires feature level 4.
+/// An event in the stream `access`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AccessEvent {
     TeamCreated {
@@ -311,7 +308,7 @@ pub enum AccessEvent {
     ReadingOpened {
         crates: Pattern,
     },
-    /// Decides who can create packages whose names match the pattern. Requires feature level 12, like all events below.
+    /// Decides who can create packages whose names match the pattern.
     NamespaceClaimed {
         pattern: Pattern,
         owner: NameOwner,
@@ -321,14 +318,14 @@ pub enum AccessEvent {
     },
     /// From now on, only administrators can create packages whose names no namespace contains, if clients would prefer them to public ones.
     NamespacesRequired,
-    /// Limits the space of the team's packages. `None` removes the limit. Requires feature level 19.
+    /// Limits the space of the team's packages. `None` removes the limit.
     QuotaSet {
         team: TeamName,
         bytes: Option<u64>,
     },
 }
 
-/// An event in the stream `storage`. Requires feature level 19.
+/// An event in the stream `storage`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StorageEvent {
     /// Replaces all retention rules.
@@ -347,14 +344,14 @@ pub enum StorageEvent {
     },
 }
 
-/// An event in the stream of an identity. Requires feature level 4.
+/// An event in the stream of an identity.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum IdentityEvent {
     /// Counts only as long as the account has this identity.
     AccountLinked { login: Login },
 }
 
-/// An event in the stream of a session. Requires feature level 4.
+/// An event in the stream of a session.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SessionEvent {
     SessionBegun {
@@ -377,7 +374,7 @@ pub enum InstallationEvent {
     /// From here on, every node folds and renders events by the rules of this level.
     FeatureLevelRaised { level: u32 },
     /// All earlier events were restored from a backup of another history. From here on, the history has the new `cluster` and
-    /// `history` IDs. Requires feature level 2.
+    /// `history` IDs.
     HistoryRestored {
         from_cluster: String,
         from_history: String,
@@ -387,11 +384,11 @@ pub enum InstallationEvent {
         cluster: String,
         history: String,
     },
-    /// The node leaves the cluster permanently. Requires feature level 5.
+    /// The node leaves the cluster permanently.
     NodeRemoved { node: u64 },
 }
 
-/// An event in the stream of a mirrored crate. Requires feature level 3.
+/// An event in the stream of a mirrored crate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UpstreamEvent {
     /// The upstream's index file differed from the recorded one.
@@ -422,7 +419,7 @@ pub enum UpstreamEvent {
     },
 }
 
-/// An event in the stream of the policy for mirrored crates. Requires feature level 3.
+/// An event in the stream of the policy for mirrored crates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PolicyEvent {
     /// Adds a rule, or replaces the one with the same name.
@@ -457,14 +454,14 @@ pub enum PolicyEvent {
     },
 }
 
-/// An event in the stream of an account's uses of a mirrored crate. The account is the author of the event. Requires feature level 3.
+/// An event in the stream of an account's uses of a mirrored crate. The account is the author of the event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UseEvent {
     /// The account downloaded a version for the first time.
     VersionUsed { version: Version, checksum: Checksum },
 }
 
-/// An event in the stream of a public package. Requires feature level 14.
+/// An event in the stream of a public package.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PublicEvent {
     /// A client has downloaded the file for the first time. From here on, its version is in use, and clients get no other content.

@@ -123,12 +123,6 @@ impl Format {
         self.facts().example
     }
 
-    /// Rejects everything about this format while the cluster is at a level that does not allow it yet.
-    pub fn check_level(self, level: u32) -> Result<(), Rejection> {
-        let needed = self.facts().feature;
-        needed.map_or(Ok(()), |feature| feature.check(level))
-    }
-
     /// Returns whether an upstream can have public packages of this format.
     pub(crate) fn can_be_public(self) -> bool {
         self != Format::Crate

@@ -55,7 +55,7 @@ pub use event::{
     RecordedEvent, SbomEvent, SessionEvent, StorageEvent, Upload, UpstreamEvent, UseEvent,
     VersionChange,
 };
-pub use feature_level::{FEATURE_LEVELS, FIRST_LEVEL, Feature, FeatureLevel, NEWEST_LEVEL};
+pub use feature_level::{NEWEST_LEVEL, OLDEST_LEVEL};
 pub use format::{
     Distribution, Ecosystem, Format, GemOrder, MavenOrder, PythonRange, PythonVersion,
     UNNAMED_BUILD, VersionRange, distinct_part, is_same_version, names_version, version_numbers,
@@ -118,6 +118,8 @@ pub use state::{
     AttackOutcome, CrateHistory, PolicyHistory, ProjectCost, PublicHistory, Replay, ReplayedAttack,
     ReplayedUpdate, ReplayedVersion, RuleCost, VersionOrigin,
 };
-pub use text_file::{decode_text, is_binary, is_hidden, tidy_pem};
+pub use text_file::{
+    TextError, decode_lossy, decode_text, decode_unless_binary, is_binary, is_hidden,
+};
 pub use timestamp::{Day, Timestamp, day_of, parse_rfc3339, start_of_day};
 pub use withdrawal::{WithdrawalId, validate_reason};

@@ -8,10 +8,10 @@ use std::sync::Arc;
 use crate::{
     AccessEvent, AccountEvent, Actor, Checksum, Command, Condition, ContentDigest, CrateCommand,
     CrateEvent, CrateName, Dependency, DependencyKind, Effect, Event, FetchedFile, IdentityEvent,
-    ImageEvent, Login, NEWEST_LEVEL, NameOwner, Namespace, NeighborSearch, Neighbors, PackageEvent,
-    PackageId, Pattern, PolicyEvent, PublicEvent, Publish, RecordedEvent, ReleaseSboms, RequestId,
-    Role, Rule, Scope, SessionEvent, SessionId, Settings, StreamId, StreamState, TeamName,
-    TokenHash, TokenId, UpstreamEvent, UpstreamLine, UseEvent, Version, VersionFacts, View, decide,
+    ImageEvent, Login, NameOwner, Namespace, NeighborSearch, Neighbors, PackageEvent, PackageId,
+    Pattern, PolicyEvent, PublicEvent, Publish, RecordedEvent, ReleaseSboms, RequestId, Role, Rule,
+    Scope, SessionEvent, SessionId, Settings, StreamId, StreamState, TeamName, TokenHash, TokenId,
+    UpstreamEvent, UpstreamLine, UseEvent, Version, VersionFacts, View, decide,
 };
 use images::Images;
 
@@ -31,7 +31,7 @@ impl Registry {
     /// Creates a registry with these accounts. Each has one token with every scope that its role allows.
     pub(crate) fn with(accounts: &[(&str, Role)]) -> Registry {
         let mut registry = Registry {
-            view: View { feature_level: NEWEST_LEVEL, ..View::default() },
+            view: View::default(),
             settings: Settings {
                 issuers: BTreeMap::from([(
                     "https://gitlab.example.com".to_owned(),

@@ -102,13 +102,13 @@ pub enum Scope {
     Yank,
     ChangeOwners,
     Read,
-    /// Reads only the packages that match the patterns. `Read` includes it. Releases before feature level 12 do not know it.
+    /// Reads only the packages that match the patterns. `Read` includes it.
     ReadMatching,
-    /// Changes the policy for mirrored crates. Releases before feature level 3 do not know it.
+    /// Changes the policy for mirrored crates.
     Policy,
-    /// Stores documentation of any crate. Releases before feature level 11 do not know it.
+    /// Stores documentation of any crate.
     Docs,
-    /// Stores the lists of contents of any image, and pulls without leaving a download. Releases before feature level 20 do not know it.
+    /// Stores the lists of contents of any image, and pulls without leaving a download.
     Sbom,
     Admin,
 }

@@ -62,18 +62,6 @@ impl ImageChange {
 }
 
 impl ImageCommand {
-    /// Returns whether the command pushes an index that names blobs, which older releases would remove.
-    pub(crate) fn names_blobs_in_index(&self) -> bool {
-        match &self.change {
-            ImageChange::PushManifest { manifest, .. } => !manifest.index_blobs.is_empty(),
-            _ => false,
-        }
-    }
-
-    pub(crate) fn changes_block(&self) -> bool {
-        matches!(self.change, ImageChange::Block { .. } | ImageChange::Unblock { .. })
-    }
-
     /// Returns what the decision about this command reads of the image.
     pub fn needs(&self) -> ImageNeeds<'_> {
         let mut needs = ImageNeeds::default();

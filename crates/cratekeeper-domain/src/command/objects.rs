@@ -1,6 +1,6 @@
 //! The objects that commands about file packages, documentation and lists of contents name.
 
-use super::{Command, CrateCommand, PackageChange, PackageCommand, SbomChange, SbomCommand};
+use super::{Command, CrateCommand, SbomChange, SbomCommand};
 use crate::checksum::Checksum;
 use crate::name::ObjectId;
 
@@ -26,18 +26,6 @@ impl Command {
                 list.object = object
             }
             _ => {}
-        }
-    }
-
-    /// Returns whether a file or an archive of the command is an object. An older leader would ignore that, and publish a file that no one finds.
-    pub(super) fn has_files_in_objects(&self) -> bool {
-        match self {
-            Command::Crate(CrateCommand::StoreDocs { docs, .. }) => docs.pages.object.is_some(),
-            Command::Package(PackageCommand {
-                change: PackageChange::Publish { upload, .. },
-                ..
-            }) => upload.files.iter().any(|file| file.object.is_some()),
-            _ => false,
         }
     }
 }

@@ -1,12 +1,10 @@
 //! Commands about a file package.
 
 use crate::event::Upload;
-use crate::feature_level::Feature;
-use crate::format::{Format, UNNAMED_BUILD};
+use crate::format::Format;
 use crate::limits::MARKS_PER_REQUEST_MAX;
 use crate::name::{Owner, PackageId};
 use crate::package::Mark;
-use crate::rejection::Rejection;
 use crate::state::PackagePart;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,22 +72,6 @@ impl PackageCommand {
                 }
                 parts
             }
-        }
-    }
-
-    pub(super) fn check_level(&self, level: u32) -> Result<(), Rejection> {
-        if self.plain_path().is_some_and(|it| it.has_folders()) {
-            return Feature::VERSION_FOLDERS.check(level);
-        }
-        match &self.change {
-            PackageChange::Publish { upload, .. } if upload.build == UNNAMED_BUILD => {
-                Feature::UNNAMED_BUILDS.check(level)
-            }
-            PackageChange::Import { .. } => {
-                Feature::PACKAGE_IMPORTS.check(level)?;
-                self.package.check_level(level)
-            }
-            _ => self.package.check_level(level),
         }
     }
 }

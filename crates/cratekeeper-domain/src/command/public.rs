@@ -3,10 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::checksum::Checksum;
-use crate::feature_level::Feature;
 use crate::mirror::{UnusedFile, UsedFile};
 use crate::name::{PublicId, StreamId};
-use crate::rejection::Rejection;
 
 /// Changes what is recorded about public packages. An administrator accepts files, and only the cluster itself issues the other commands.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,14 +36,6 @@ pub struct ReportedVersion {
 }
 
 impl PublicCommand {
-    pub(super) fn check_level(&self, level: u32) -> Result<(), Rejection> {
-        Feature::PUBLIC_PACKAGES.check(level)?;
-        self.reads().iter().try_for_each(|stream| match stream {
-            StreamId::Public(id) => id.check_level(level),
-            _ => Ok(()),
-        })
-    }
-
     pub(super) fn reads(&self) -> Vec<StreamId> {
         let own = |id: &PublicId| StreamId::Public(id.clone());
         // No public package may get a private name, even if that is published or claimed at the same time.

@@ -13,8 +13,7 @@ use crate::state::View;
 
 impl Command {
     /// Returns every stream that the decision about this command for `actor` reads, sorted and without duplicates. Their positions
-    /// become the read set of the append. Below the level of [`Feature::ACCESS`](crate::Feature::ACCESS), leave out
-    /// [`StreamId::Access`], which is empty then.
+    /// become the read set of the append.
     pub fn reads(&self, actor: &Actor) -> Vec<StreamId> {
         let mut streams = BTreeSet::new();
         streams.extend(actor.login.clone().map(StreamId::Account));

@@ -1,6 +1,5 @@
 //! Commands about retention: its rules, and the releases that it removes.
 
-use crate::feature_level::Feature;
 use crate::image::ContentDigest;
 use crate::limits::RELEASES_PER_COMMAND_MAX;
 use crate::name::{PackageId, TeamName};
@@ -74,13 +73,6 @@ impl ReleaseChange {
     pub fn of(self, package: PackageId) -> ReleaseCommand {
         let change = self;
         ReleaseCommand { package, change }
-    }
-
-    pub(crate) fn feature(&self) -> Feature {
-        match self {
-            ReleaseChange::Restore { .. } | ReleaseChange::Keep { .. } => Feature::RETENTION,
-            _ => Feature::SCHEDULED_DELETIONS,
-        }
     }
 
     pub(crate) fn releases(&self) -> Vec<&str> {

@@ -62,8 +62,8 @@ mod tests {
 
     use crate::test_registry::{Registry, krate, login, publish, version};
     use crate::{
-        AccountEvent, Actor, Checksum, Command, CrateCommand, OwnershipEvent, Role, Scope,
-        StoredArchive, StoredDocs,
+        AccountEvent, Actor, Checksum, CrateCommand, OwnershipEvent, Role, Scope, StoredArchive,
+        StoredDocs,
     };
 
     fn registry() -> Registry {
@@ -143,7 +143,6 @@ mod tests {
         assert_snapshot!(registry.ask("worker", add()), @"nothing to do");
         assert_snapshot!(registry.ask("alice", store("1.0.0", "b")), @"crate:foo DocsStored 1.0.0+linux");
         assert_snapshot!(registry.ask("worker", add()), @"Conflict: this version already has documentation; to replace it, omit `keep_existing`");
-        assert!(Command::from(add()).check_level(23).is_err());
     }
 
     #[test]

@@ -9,7 +9,6 @@ use super::{Caller, Decision};
 use crate::access::Scope;
 use crate::command::{ImageChange, ImageCommand};
 use crate::event::{Event, ImageEvent};
-use crate::feature_level::Feature;
 use crate::image::{ArtifactKind, ContentDigest, ImageManifest};
 use crate::limits::{TAGS_PER_REMOVAL_MAX, TAGS_PER_REQUEST_MAX};
 use crate::name::{ImageName, ObjectId, StreamId, Tag};
@@ -238,7 +237,7 @@ fn must_have_parts(
         return missing(lacking("manifest", part));
     }
     if caller.settings.missing_platforms {
-        return Feature::MISSING_PLATFORMS.check(view.feature_level);
+        return Ok(());
     }
     missing(format!(
         "{}. To copy only some platforms, ask an administrator to set `images.missing_platforms`",
@@ -548,12 +547,7 @@ mod tests {
         assert!(
             ask(&mut registry, "alice", push(manifest(3, &[1, 9]), &[])).starts_with("Missing")
         );
-        let partial = || push(index(5, &[2, 3]), &[]);
-        registry.view.feature_level = 11;
-        let too_early = ask(&mut registry, "alice", partial());
-        assert!(too_early.contains("need feature level 12"), "{too_early}");
-        registry.view.feature_level = 12;
-        assert_snapshot!(ask(&mut registry, "alice", partial()), @"image:platform/api ManifestPushed 0505");
+        assert_snapshot!(ask(&mut registry, "alice", push(index(5, &[2, 3]), &[])), @"image:platform/api ManifestPushed 0505");
     }
 
     #[test]
@@ -592,7 +586,6 @@ mod tests {
         assert_snapshot!(registry.ask("root", block(2, " ")), @"Invalid: the reason is missing: expected a few words, or the number of a ticket");
         assert_snapshot!(registry.ask("root", block(2, "a\u{1b}[2J")), @"Invalid: invalid reason: expected one line of at most 1000 characters");
         assert!(registry.ask("root", block(3, "SEC-77")).starts_with("Missing"));
-        assert!(crate::Command::from(block(2, "SEC-77")).check_level(14).is_err());
         assert_snapshot!(registry.ask("root", block(2, "SEC-77")), @"image:platform/api ManifestBlocked 0202 SEC-77");
         assert_snapshot!(registry.ask("root", block(2, "SEC-78")), @"nothing to do");
         let (digest, sequence) = (digest(2), 1);

@@ -4,7 +4,7 @@ use super::{Context, Decision};
 use crate::access::{Role, Scope, TokenHash};
 use crate::command::{InstallationCommand, NewCluster};
 use crate::event::{AccessEvent, AccountEvent, Event, InstallationEvent};
-use crate::feature_level::{Feature, NEWEST_LEVEL};
+use crate::feature_level::{NEWEST_LEVEL, OLDEST_LEVEL};
 use crate::limits::INCARNATION_CHARS_MAX;
 use crate::name::{Login, StreamId, TokenId};
 use crate::rejection::{Rejection, conflict, invalid, missing};
@@ -75,17 +75,13 @@ fn first_events(found: &NewCluster) -> Vec<(StreamId, Event)> {
         crates: Vec::new(),
         expires_at_ms: None,
     };
-    let mut events = vec![
+    vec![
         founded.in_stream(),
         raised.in_stream(),
         created.in_stream(&found.admin),
         issued.in_stream(&found.admin),
-    ];
-    // Without this event, a node of an older release would let publishers take any name.
-    if Feature::NAMESPACES.level <= found.feature_level {
-        events.push(AccessEvent::NamespacesRequired.in_stream());
-    }
-    events
+        AccessEvent::NamespacesRequired.in_stream(),
+    ]
 }
 
 fn raise(level: u32, installation: &Installation) -> Decision<(StreamId, Event)> {
@@ -106,18 +102,15 @@ fn raise(level: u32, installation: &Installation) -> Decision<(StreamId, Event)>
 }
 
 /// Returns the events that turn a history restored from a backup into a new history on the volume `incarnation`, and the ID of its first
-/// node.
-/// They raise the feature level to one that knows `HistoryRestored`, which the caller passes as `restored`. The node gets an ID
-/// that the old history never used.
+/// node, which the old history never used. They raise an older feature level to [`OLDEST_LEVEL`]. `restored` is the event `HistoryRestored`.
 pub fn continue_restored_history(
     installation: &Installation,
     restored: InstallationEvent,
     incarnation: &str,
 ) -> (u64, Vec<(StreamId, Event)>) {
     let mut facts = Vec::new();
-    if installation.feature_level < Feature::RESTORED_HISTORY.level {
-        facts
-            .push(InstallationEvent::FeatureLevelRaised { level: Feature::RESTORED_HISTORY.level });
+    if installation.feature_level < OLDEST_LEVEL {
+        facts.push(InstallationEvent::FeatureLevelRaised { level: OLDEST_LEVEL });
     }
     facts.push(restored);
     let node = next_node(installation);
@@ -189,8 +182,8 @@ mod tests {
     use super::continue_restored_history;
     use crate::test_registry::{Registry, login, token};
     use crate::{
-        AdmittedNode, Installation, InstallationCommand, InstallationEvent, NewCluster, Role,
-        TokenHash,
+        AdmittedNode, Installation, InstallationCommand, InstallationEvent, NewCluster,
+        OLDEST_LEVEL, Role, TokenHash,
     };
 
     fn found(cluster: &str) -> InstallationCommand {
@@ -217,6 +210,7 @@ mod tests {
         installation FeatureLevelRaised { level: 1 }
         account:root AccountCreated { login: Login("root"), name: None, role: Admin }
         account:root TokenIssued `founding` [publish-new publish-update yank change-owners read admin] []
+        access NamespacesRequired
         "#);
         assert_snapshot!(registry.ask_itself(found("one")), @"nothing to do");
         assert_snapshot!(registry.ask_itself(found("two")), @"Conflict: the cluster `one` already exists here; start with an empty data directory to bootstrap another one");
@@ -259,12 +253,12 @@ mod tests {
             cluster: "two".to_owned(),
             history: "h2".to_owned(),
         };
-        let raised = InstallationEvent::FeatureLevelRaised { level: 2 };
+        let raised = InstallationEvent::FeatureLevelRaised { level: OLDEST_LEVEL };
         let admitted = InstallationEvent::NodeAdmitted { node: 4, incarnation: "b".to_owned() };
         let (node, facts) = continue_restored_history(&installation(1), restored.clone(), "b");
         assert_eq!(node, 4);
         assert_eq!(facts, [raised, restored.clone(), admitted].map(InstallationEvent::in_stream));
-        let (_, facts) = continue_restored_history(&installation(3), restored, "b");
+        let (_, facts) = continue_restored_history(&installation(OLDEST_LEVEL), restored, "b");
         assert_eq!(facts.len(), 2, "a level never goes back");
     }
 

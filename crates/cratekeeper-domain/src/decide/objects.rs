@@ -4,7 +4,7 @@ use crate::name::ObjectId;
 use crate::rejection::{Rejection, invalid};
 
 /// Checks the object of a file that an event will name. An object without an event is deleted later, so a node that was frozen in the middle of an
-/// upload must not add it then. A file by checksum is never deleted, and its upload may have begun before the feature level rose.
+/// upload must not add it then. A file by checksum is never deleted.
 pub(super) fn must_be_new(object: Option<ObjectId>, now_ms: u64) -> Result<(), Rejection> {
     match object {
         Some(ObjectId::UNSTORED) => {
@@ -86,20 +86,6 @@ mod tests {
     }
 
     const UPLOADS: [fn(&str, Option<ObjectId>) -> Command; 2] = [jar, docs];
-
-    #[test]
-    fn objects_need_their_feature_level() {
-        for upload in UPLOADS {
-            for object in [object(NOW_MS), Some(ObjectId::UNSTORED)] {
-                let refused = upload("a", object).check_level(12).unwrap_err();
-                assert!(refused.sentence.contains("level 13"), "{refused:?}");
-                upload("a", object).check_level(13).unwrap();
-            }
-            for level in [12, 13] {
-                upload("a", None).check_level(level).unwrap();
-            }
-        }
-    }
 
     #[test]
     fn only_recent_objects_get_a_name() {

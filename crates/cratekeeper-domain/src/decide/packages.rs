@@ -92,7 +92,7 @@ fn publish(
     }
     let renamed = Upload { version: name.to_owned(), ..upload.clone() };
     let upload = with_build(renamed, known, caller);
-    let restored = restored(id, &upload.version, known, view);
+    let restored = restored(id, &upload.version, known);
     if !restored.is_empty() {
         // It begins again without files.
         equal.clear();

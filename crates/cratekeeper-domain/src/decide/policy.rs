@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Context, Decision};
 use crate::command::PolicyCommand;
 use crate::event::PolicyEvent;
-use crate::feature_level::Feature;
 use crate::limits::ADVISORIES_MAX;
 use crate::mirror::{Advisory, Rule, validate_policy};
 use crate::name::Pattern;
@@ -13,11 +12,8 @@ use crate::rejection::{invalid, shown};
 use crate::state::Policy;
 
 pub(super) fn decide(command: &PolicyCommand, context: Context<'_>) -> Decision<PolicyEvent> {
-    let view = context.view;
-    // An older node forwards a rule about a later format without knowing its level.
-    command.check_level(view.feature_level)?;
     let initial = Policy::default();
-    let policy = view.policy().unwrap_or(&initial);
+    let policy = context.view.policy().unwrap_or(&initial);
     let events = match command {
         PolicyCommand::SetRules { contact, private_names, rules, seen, removed_denials } => {
             context.caller()?.may_change_policy()?;
@@ -35,18 +31,17 @@ pub(super) fn decide(command: &PolicyCommand, context: Context<'_>) -> Decision<
         }
         PolicyCommand::RecordAdvisories { changed, gone } => {
             context.only_cluster_can("record advisories")?;
-            let changed = at_level(changed, view.feature_level);
-            return record_advisories(&changed, gone, policy.advisories.recorded());
+            return record_advisories(changed, gone, policy.advisories.recorded());
         }
         PolicyCommand::Import { events } => {
             context.caller()?.may_administer()?;
-            import(events, policy, view.feature_level)?
+            import(events, policy)?
         }
     };
 
     let mut changed = policy.clone();
     events.iter().for_each(|event| changed.apply(event));
-    changed.check_size(view.feature_level)?;
+    changed.check_size()?;
     Ok(events)
 }
 
@@ -101,14 +96,6 @@ fn change_denials(set: &[Rule], removed: &[String], policy: &Policy) -> Decision
     Ok(events)
 }
 
-/// Leaves out the aliases until all nodes know them.
-fn at_level(advisories: &[Advisory], level: u32) -> Vec<Advisory> {
-    if level < Feature::ADVISORY_ALIASES.level {
-        return advisories.iter().map(Advisory::without_aliases).collect();
-    }
-    advisories.to_vec()
-}
-
 /// Leaves out what is already recorded. Another node may have been the leader a moment ago, and read the same files.
 fn record_advisories(
     changed: &[Advisory],
@@ -128,13 +115,10 @@ fn record_advisories(
 }
 
 /// Repeats the events of another registry, except for those that would change nothing here.
-fn import(events: &[PolicyEvent], policy: &Policy, level: u32) -> Decision<PolicyEvent> {
+fn import(events: &[PolicyEvent], policy: &Policy) -> Decision<PolicyEvent> {
     let mut imported = policy.clone();
     let mut repeated = Vec::new();
-    for mut event in events.iter().cloned() {
-        if let PolicyEvent::AdvisoriesRead { changed, .. } = &mut event {
-            *changed = at_level(changed, level);
-        }
+    for event in events.iter().cloned() {
         let is_known = match &event {
             PolicyEvent::RuleSet { rule } => imported.rule(&rule.name) == Some(rule),
             PolicyEvent::RuleRemoved { name } => imported.rule(name).is_none(),
@@ -207,16 +191,11 @@ mod tests {
     }
 
     #[test]
-    fn denials_count_as_exceptions_until_their_level() {
+    fn denials_do_not_count_as_exceptions() {
         let mut registry = registry();
-        registry.view.feature_level = 17;
         let mut rules = denials(0..1000);
         assert!(registry.ask("root", set(&rules, None)).contains("RuleSet"));
         rules.push(exception());
-        assert_snapshot!(registry.ask("root", set(&rules, None)), @"Invalid: more than 1,000 denials and exceptions need feature level 18, and the cluster is at level 17; upgrade all nodes, and remove `cluster.feature_level_max`");
-        assert!(registry.ask("root", deny(Vec::new())).starts_with("NotYet"));
-
-        registry.view.feature_level = 18;
         assert_snapshot!(registry.ask("root", set(&rules, None)), @"policy RuleSet crates-io/a0: a");
         let added = registry.ask("root", deny(denials(900..1100)));
         assert_eq!(added.matches("RuleSet").count(), 100);
@@ -241,11 +220,6 @@ mod tests {
         let rules = denials(0..1100).into_iter();
         let events = rules.map(|rule| PolicyEvent::RuleSet { rule }).collect();
         let import = PolicyCommand::Import { events };
-        registry.view.feature_level = 17;
-        let early = registry.ask("root", import.clone());
-        assert!(early.contains("feature level 18"), "{early}");
-
-        registry.view.feature_level = 18;
         let added = registry.ask("root", import.clone());
         assert_eq!(added.matches("RuleSet").count(), 1100);
         assert_snapshot!(registry.ask("root", import), @"nothing to do");
@@ -253,15 +227,6 @@ mod tests {
 
     fn initial_rules() -> Vec<Rule> {
         Policy::default().rules.into_values().collect()
-    }
-
-    #[test]
-    fn the_leader_accepts_no_rule_about_python_before_its_level() {
-        let mut registry = registry();
-        registry.view.feature_level = 14;
-        let mut rules = initial_rules();
-        rules[0].conditions = vec![Condition::Package(Pattern::parse("pypi:*").unwrap())];
-        assert!(registry.ask("root", set(&rules, None)).starts_with("NotYet"));
     }
 
     #[test]

@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn each_file_of_a_python_version_is_recorded_from_its_feature_level() {
+    fn each_file_of_a_python_version_is_recorded() {
         let package = PublicId::parse_stored("pypi/pypi:torch").unwrap();
         let files = ["any".to_owned(), "manylinux_2_17.".repeat(14)].map(|platform| {
             let file = FetchedFile {
@@ -382,8 +382,6 @@ mod tests {
             UsedFile { package, file }
         });
         let command = Command::from(PublicCommand::RecordPublicFiles(files.into()));
-        assert!(command.check_level(14).is_err());
-        assert_eq!(command.check_level(15), Ok(()));
         let mut registry = Registry::with(&[]);
         registry.ask_itself(command);
         let recorded = registry.view.public(&package).unwrap();
@@ -392,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn files_of_the_later_formats_are_recorded_from_their_feature_level() {
+    fn files_of_maven_go_ruby_and_images_are_recorded() {
         let digest = format!("sha512:{}", "a".repeat(128));
         let commit = "v0.0.0-20260101000000-abcdef123456";
         for (stored, version, name) in [
@@ -405,18 +403,15 @@ mod tests {
             let file = FetchedFile { name, version, ..used("pad", "a", None).file };
             let command =
                 Command::from(PublicCommand::RecordPublicFiles(vec![UsedFile { package, file }]));
-            assert!(command.check_level(15).is_err() && command.check_level(16).is_ok());
             assert!(Registry::with(&[]).ask_itself(command).contains("PublicFileUsed"), "{stored}");
         }
     }
 
     #[test]
-    fn only_the_cluster_records_and_only_from_its_feature_level() {
+    fn only_the_cluster_records() {
         let mut registry = Registry::with(&[("root", Role::Admin)]);
         let files = PublicCommand::RecordPublicFiles(vec![used("pad", "a", None)]);
         for command in [files, removals("pad", &["1"], &[]), cleaning(1)].map(Command::from) {
-            assert!(command.check_level(13).is_err());
-            assert_eq!(command.check_level(14), Ok(()));
             assert!(registry.ask("root", command).starts_with("Forbidden"));
         }
     }

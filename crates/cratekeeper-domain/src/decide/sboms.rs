@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn only_administrators_grant_the_scope_from_level_20_on() {
+    fn only_administrators_grant_the_scope() {
         let mut registry = registry();
         let issue = Command::from(AccountCommand::IssueToken(IssueToken {
             login: login("worker"),
@@ -274,12 +274,6 @@ mod tests {
             expires_at_ms: None,
         }));
         assert_snapshot!(registry.ask("worker", issue.clone()), @"Forbidden: only administrators can grant the scope `sbom`; ask one of them");
-        assert!(registry.ask("root", issue.clone()).contains("TokenIssued"));
-
-        let named = crate::AuditCommand::NameEcosystems(Vec::new());
-        for command in [issue, of_crate("1.0.0", SbomOrigin::Publisher).into(), named.into()] {
-            assert!(command.check_level(19).is_err());
-            assert_eq!(command.check_level(20), Ok(()));
-        }
+        assert!(registry.ask("root", issue).contains("TokenIssued"));
     }
 }

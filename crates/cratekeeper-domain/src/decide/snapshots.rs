@@ -6,11 +6,10 @@ use time::macros::format_description;
 
 use super::Caller;
 use crate::event::{PackageEvent, Upload};
-use crate::feature_level::Feature;
 use crate::format::UNNAMED_BUILD;
 use crate::name::PackageId;
 use crate::package::{Mark, PackageFile};
-use crate::state::{PackageVersion, View};
+use crate::state::PackageVersion;
 use crate::timestamp::Timestamp;
 
 /// After this pause, a file belongs to another deployment.
@@ -25,11 +24,9 @@ pub(super) fn restored(
     id: &PackageId,
     version: &str,
     known: Option<&PackageVersion>,
-    view: &View,
 ) -> Vec<PackageEvent> {
-    let can_return =
-        id.is_snapshot(version) && Feature::RESTORED_SNAPSHOTS.level <= view.feature_level;
-    let Some(removed) = known.filter(|it| it.mark == Mark::Removed && can_return) else {
+    let Some(removed) = known.filter(|it| it.mark == Mark::Removed && id.is_snapshot(version))
+    else {
         return Vec::new();
     };
 
@@ -193,11 +190,6 @@ mod tests {
             message: "contains a password".to_owned(),
         }];
         registry.ask("root", PackageChange::Mark { marks, seen: None }.of(id()));
-        // An older node would serve the removed file again.
-        registry.view.feature_level = Feature::RESTORED_SNAPSHOTS.level - 1;
-        let refused = registry.ask_with("alice", "alice's all", publish(".jar", "clean"));
-        assert!(refused.contains("was removed by an administrator"), "{refused}");
-        registry.view.feature_level = Feature::RESTORED_SNAPSHOTS.level;
         assert_eq!(send(&mut registry, "alice", ".jar", "clean"), "2.jar");
         let known = registry.view.package(&id()).unwrap();
         let known = known.available("1.0-SNAPSHOT").unwrap();

@@ -22,7 +22,7 @@ pub(super) fn issue(
     if let Some(invitation) = caller.invitation {
         return invitations::accept(&limit_lifetime(issue, caller)?, invitation, caller);
     }
-    // Nodes of release 0.2.0 also forward tokens that have no scopes by mistake. Most of those never expire.
+    // An invitation always expires. Any other token needs a scope.
     if issue.scopes.is_empty() && issue.expires_at_ms.is_some() {
         return invitations::invite(issue, caller, view);
     }

@@ -1,4 +1,4 @@
-//! Events about lists of contents, dismissals and reported findings. All require feature level 20.
+//! Events about lists of contents, dismissals and reported findings.
 
 use super::{CrateEvent, Event, ImageEvent, PackageEvent};
 use crate::audit::{Dismissal, FindingsReport, SbomObject, SbomOrigin};

@@ -1,7 +1,5 @@
 //! The table of constant facts about formats. Shared code asks for a fact instead of naming a format.
 
-use crate::feature_level::Feature;
-
 /// One row of the table, which [`Format::facts`](super::Format::facts) returns.
 pub struct FormatFacts {
     /// Text before the colon of an ID. Crates have none.
@@ -31,10 +29,6 @@ pub struct FormatFacts {
     pub root: &'static str,
     /// What follows `root` in the URL that people give to their clients.
     pub index_suffix: &'static str,
-    /// Feature that private packages need.
-    pub feature: Option<Feature>,
-    /// Feature that public packages need.
-    pub public_feature: Feature,
 
     /// Whether publishers can create a package outside of all namespaces, because no client confuses it with a public one.
     pub has_open_names: bool,
@@ -110,8 +104,6 @@ pub(super) static CRATE: FormatFacts = FormatFacts {
 
     root: "/index",
     index_suffix: "/",
-    feature: None,
-    public_feature: Feature::PUBLIC_PACKAGES,
 
     has_open_names: true,
     has_nested_names: false,
@@ -163,8 +155,6 @@ pub(super) static IMAGE: FormatFacts = FormatFacts {
 
     root: "/v2",
     index_suffix: "/",
-    feature: Some(Feature::IMAGES),
-    public_feature: Feature::ALL_PUBLIC_FORMATS,
 
     has_open_names: true,
     has_nested_names: false,
@@ -214,8 +204,6 @@ pub(super) static NPM: FormatFacts = FormatFacts {
 
     root: "/npm",
     index_suffix: "/",
-    feature: Some(Feature::FILE_PACKAGES),
-    public_feature: Feature::PUBLIC_PACKAGES,
 
     has_open_names: false,
     has_nested_names: false,
@@ -267,8 +255,6 @@ pub(super) static PYPI: FormatFacts = FormatFacts {
 
     root: "/pypi",
     index_suffix: "/simple/",
-    feature: Some(Feature::FILE_PACKAGES),
-    public_feature: Feature::PUBLIC_PYTHON,
 
     has_open_names: false,
     has_nested_names: false,
@@ -320,8 +306,6 @@ pub(super) static MAVEN: FormatFacts = FormatFacts {
 
     root: "/maven",
     index_suffix: "/",
-    feature: Some(Feature::FILE_PACKAGES),
-    public_feature: Feature::ALL_PUBLIC_FORMATS,
 
     has_open_names: false,
     has_nested_names: false,
@@ -375,8 +359,6 @@ pub(super) static GO: FormatFacts = FormatFacts {
 
     root: "/go",
     index_suffix: "",
-    feature: Some(Feature::FILE_PACKAGES),
-    public_feature: Feature::ALL_PUBLIC_FORMATS,
 
     has_open_names: false,
     has_nested_names: true,
@@ -429,8 +411,6 @@ pub(super) static GEM: FormatFacts = FormatFacts {
 
     root: "/gems",
     index_suffix: "/",
-    feature: Some(Feature::FILE_PACKAGES),
-    public_feature: Feature::ALL_PUBLIC_FORMATS,
 
     has_open_names: false,
     has_nested_names: false,
@@ -482,8 +462,6 @@ pub(super) static FILE: FormatFacts = FormatFacts {
 
     root: "/files",
     index_suffix: "/",
-    feature: Some(Feature::PLAIN_FILES),
-    public_feature: Feature::PLAIN_FILES,
 
     has_open_names: true,
     has_nested_names: true,

@@ -3,11 +3,8 @@
 
 use std::borrow::Cow;
 
-use super::npm::is_old_npm;
 use super::{Format, gem, go, maven, npm, plain, pypi};
-use crate::feature_level::Feature;
 use crate::limits::PACKAGE_NAME_CHARS_MAX;
-use crate::rejection::Rejection;
 
 /// What could complete the beginning of a name, in at least one format.
 const ENDINGS: [&str; 4] = ["a", "a/a", "a:a", "a.a"];
@@ -71,17 +68,6 @@ pub(crate) fn company_pattern(format: Format, id: &str) -> Option<String> {
         }
         Format::Crate | Format::Image | Format::Npm | Format::Maven | Format::File => None,
     }
-}
-
-/// Checks the level for a name or pattern of a format.
-pub(crate) fn check_name_level(format: Format, name: &str, level: u32) -> Result<(), Rejection> {
-    if is_old_npm(format, name) {
-        return Feature::CAPITALS_IN_NPM.check(level);
-    }
-    if format == Format::Npm && !name.starts_with(['@', '*']) {
-        return Feature::UNSCOPED_NPM.check(level);
-    }
-    format.check_level(level)
 }
 
 pub(super) fn is_plain(c: char) -> bool {

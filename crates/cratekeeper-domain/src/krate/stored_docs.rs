@@ -17,7 +17,7 @@ pub struct StoredDocs {
 
 impl StoredDocs {
     /// Rejects an upload that must keep the existing documentation.
-    pub fn conflict() -> Rejection {
+    pub(crate) fn conflict() -> Rejection {
         Rejection::conflict(
             "this version already has documentation; to replace it, omit `keep_existing`",
         )

@@ -361,10 +361,10 @@ pub fn validate_policy(
     rules.iter().try_for_each(Rule::validate)
 }
 
-/// Rejects more rules and exceptions than each verdict can try. Returns the number of exceptions, without [`Denials`].
+/// Rejects more rules and exceptions than each verdict can try. [`Denials`] do not count.
 pub(crate) fn check_numbers<'a>(
     rules: impl IntoIterator<Item = &'a Rule>,
-) -> Result<usize, Rejection> {
+) -> Result<(), Rejection> {
     let tried = rules.into_iter().filter(|rule| !Denials::accepts(rule));
     let (exceptions, others): (Vec<&Rule>, Vec<&Rule>) = tried.partition(|it| it.is_exception());
     let (exceptions, others) = (exceptions.len(), others.len());
@@ -376,7 +376,7 @@ pub(crate) fn check_numbers<'a>(
     if others > RULES_MAX {
         return invalid(format!("too many rules: {others}, maximum {RULES_MAX}"));
     }
-    Ok(exceptions)
+    Ok(())
 }
 
 #[cfg(test)]

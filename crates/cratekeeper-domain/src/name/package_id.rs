@@ -132,11 +132,6 @@ impl PackageId {
         TeamName::parse(group).ok()
     }
 
-    /// Rejects the ID while the cluster is at a level at which nodes may not know such packages.
-    pub fn check_level(&self, level: u32) -> Result<(), Rejection> {
-        names::check_name_level(self.format(), self.name(), level)
-    }
-
     /// ``the crate `anvils` `` or ``the image `platform/api` ``.
     pub fn in_words(&self) -> String {
         format!("the {} `{}`", self.format().noun(), self.name())

@@ -109,12 +109,6 @@ impl Pattern {
         ))
     }
 
-    /// Rejects the pattern while the cluster is at a level at which nodes may not know such packages.
-    pub(crate) fn check_level(&self, level: u32) -> Result<(), Rejection> {
-        let (format, name) = Format::split(&self.0)?;
-        names::check_name_level(format, name, level)
-    }
-
     /// Returns whether all names that it matches begin with this text, in any spelling.
     pub fn begins_with(&self, text: &str) -> bool {
         self.one_spelling().starts_with(&one_spelling(text))

@@ -1,6 +1,5 @@
 //! IDs of public packages: file packages and images that come from an upstream, such as `npm/react` and `hub/library/nginx`. Crates have [`UpstreamCrateId`](crate::UpstreamCrateId).
 
-use crate::feature_level::Feature;
 use crate::format::{Format, plain};
 use crate::name::package_id::PackageId;
 use crate::name::upstream_name::UpstreamName;
@@ -64,11 +63,6 @@ impl PublicId {
         format!("{}/{format}:{}", self.upstream, self.name)
     }
 
-    /// Rejects the ID while the cluster is at a level at which nodes may not know such packages.
-    pub fn check_level(&self, level: u32) -> Result<(), Rejection> {
-        Feature::public(self.format()).check(level)
-    }
-
     pub fn upstream(&self) -> &UpstreamName {
         &self.upstream
     }
@@ -87,13 +81,6 @@ impl PublicId {
     /// `file:/pool/a.deb`, and cannot be parsed.
     pub fn package(&self) -> &PackageId {
         &self.package
-    }
-}
-
-impl Feature {
-    /// Returns the feature that public packages of a format need.
-    pub fn public(format: Format) -> Feature {
-        format.facts().public_feature
     }
 }
 
@@ -133,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn the_later_formats_keep_their_spelling_and_need_their_level() {
+    fn the_later_formats_keep_their_spelling() {
         for (stored, typed, package) in [
             (
                 "maven/maven:org.HdrHistogram:Kit",
@@ -147,7 +134,6 @@ mod tests {
             let id = PublicId::parse_stored(stored).unwrap();
             assert_eq!((&*id.stored(), &*id.to_string()), (stored, typed));
             assert_eq!(id.package().as_str(), package);
-            assert!(id.check_level(15).is_err() && id.check_level(16).is_ok());
         }
         for stored in [
             "a/maven:kit",
@@ -167,7 +153,6 @@ mod tests {
         let id = PublicId::parse_stored("debian/file:./pool/b_1:2%2bc.deb").unwrap();
         assert_eq!(id.stored(), "debian/file:pool/b_1%3A2+c.deb");
         assert_eq!(id.package().as_str(), "file:/pool/b_1%3A2+c.deb");
-        assert!(id.check_level(20).is_err() && id.check_level(21).is_ok());
         assert_eq!(PublicId::parse_stored(&id.stored()), Ok(id));
 
         let short = PublicId::parse_stored("debian/file:pump").unwrap();

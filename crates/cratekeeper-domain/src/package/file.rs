@@ -11,7 +11,7 @@ pub struct PackageFile {
     pub bytes: u64,
     /// Only for formats whose clients compare other hashes.
     pub hashes: Option<Box<OtherHashes>>,
-    /// The object that contains it. `None`: it is stored under its checksum, as all files were before feature level 13.
+    /// The object that contains it. `None`: it is stored under its checksum, as all files were before release 0.4.0.
     pub object: Option<ObjectId>,
 }
 

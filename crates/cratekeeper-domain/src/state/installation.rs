@@ -15,7 +15,7 @@ pub struct Installation {
 pub struct AdmittedNode {
     pub node: u64,
     pub incarnation: String,
-    /// The node must leave the cluster, if it is still a member. False for nodes that were removed before feature level 5.
+    /// The node must leave the cluster, if it is still a member. False for nodes that were removed before release 0.3.0.
     pub removed: bool,
 }
 

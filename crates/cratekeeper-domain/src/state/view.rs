@@ -38,8 +38,6 @@ pub struct View {
     pub sboms: BTreeMap<String, ReleaseSboms>,
     /// Found by [`NeighborSearch`](crate::NeighborSearch).
     pub neighbors: Neighbors,
-    /// Level of the cluster, for decisions whose events mean more than in earlier releases.
-    pub feature_level: u32,
 }
 
 impl View {

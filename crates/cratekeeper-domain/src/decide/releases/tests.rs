@@ -217,7 +217,6 @@ fn only_the_cluster_deletes_and_never_what_an_owner_keeps() {
     let mut registry = registry();
     publish(&mut registry, UI, "1.0.0");
     let planned = deletion(&registry, UI, &["1.0.0"]);
-    assert!(planned.check_level(22).is_err());
     assert!(ask(&mut registry, "root", planned.clone()).starts_with("Forbidden"));
 
     assert!(keep(&mut registry, "bob", "1.0.0", Some("mine")).starts_with("Forbidden"));
@@ -446,7 +445,6 @@ fn a_retired_manifest_can_be_pushed_blocked_and_removed() {
 fn administrators_set_quotas_and_the_cluster_reports_each_change_once() {
     let mut registry = registry();
     let quota = |bytes| AccessCommand::SetQuota { team: team("web"), bytes };
-    assert!(Command::from(quota(None)).check_level(18).is_err());
     assert!(registry.ask("root", quota(Some(1))).starts_with("Missing"));
     registry.ask("root", AccessCommand::SetTeam { team: team("web"), groups: Vec::new() });
     assert!(registry.ask("alice", quota(Some(1))).starts_with("Forbidden"));
@@ -462,7 +460,6 @@ fn administrators_set_quotas_and_the_cluster_reports_each_change_once() {
     };
     let summary = RunSummary::default();
     for command in [report, StorageCommand::CompleteRun { summary }] {
-        assert!(Command::from(command.clone()).check_level(18).is_err());
         assert!(registry.ask("root", command.clone()).starts_with("Forbidden"));
         assert!(registry.ask_itself(command.clone()).starts_with("storage "));
         assert_eq!(registry.ask_itself(command), "nothing to do");

@@ -1,7 +1,7 @@
 //! Splits the path of an own file into package, version and name.
 //!
-//! `cli/1.3/linux/cli` has two readings. Usually, it is the file `linux/cli` in version `1.3` of `cli`. Below feature level 22, the last folder
-//! is the version, which makes it a file of the *inner package* `cli/1.3`. Stored inner packages keep that reading.
+//! `cli/1.3/linux/cli` has two readings. Usually, it is the file `linux/cli` in version `1.3` of `cli`. Releases before 0.6.0 took the last
+//! folder for the version, which makes it a file of the *inner package* `cli/1.3`. Stored inner packages keep that reading.
 
 use super::{LATEST, check_characters, check_version};
 use crate::format::Format;

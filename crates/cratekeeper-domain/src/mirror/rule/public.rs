@@ -1,7 +1,6 @@
 //! Which rules apply to public packages, and what their conditions must look like.
 
 use super::{Condition, Effect, PRIVATE_NAMES, Rule};
-use crate::feature_level::Feature;
 use crate::format::Format;
 use crate::image::ContentDigest;
 use crate::limits::VERSION_CHARS_MAX;
@@ -11,7 +10,7 @@ use crate::name::PublicId;
 use crate::rejection::{Rejection, invalid, shown};
 
 impl Condition {
-    /// Returns whether the condition alone matches no crate. Only releases with public packages know these.
+    /// Returns whether the condition alone matches no crate.
     pub(crate) fn is_only_for_public_packages(&self) -> bool {
         match self {
             Condition::Package(_)
@@ -78,17 +77,6 @@ impl Rule {
             Condition::Package(names) => Some(names.format()),
             _ => None,
         })
-    }
-
-    /// Returns what all nodes must support for a rule with a condition of public packages.
-    pub(crate) fn public_feature(&self) -> Option<Feature> {
-        let names_crates = self.conditions.iter().any(|it| matches!(it, Condition::Crate(_)));
-        if names_crates && self.severity().is_some() {
-            return Some(Feature::CRATE_SEVERITY);
-        }
-
-        let named = self.named_format().map(Feature::public);
-        self.is_only_for_public_packages().then(|| named.unwrap_or(Feature::PUBLIC_PACKAGES))
     }
 
     /// Returns whether the rule denies all known malware of an upstream with public packages.
@@ -171,10 +159,7 @@ mod tests {
 
     use super::*;
     use crate::test_registry::{crate_condition, rule};
-    use crate::{
-        Command, Effect, Pattern, PolicyCommand, PolicyEvent, Requirement, UpstreamCrateId,
-        UpstreamName, validate_policy,
-    };
+    use crate::{Effect, Pattern, Requirement, UpstreamCrateId, UpstreamName, validate_policy};
 
     fn package(pattern: &str) -> Condition {
         Condition::Package(Pattern::parse(pattern).unwrap())
@@ -300,32 +285,6 @@ mod tests {
         ] {
             let deny = rule("a", Effect::Deny, &[package(names), version]);
             assert_eq!(deny.validate_public().is_ok(), is_valid, "{deny:?}");
-        }
-    }
-
-    #[test]
-    fn conditions_of_public_packages_need_their_feature_level() {
-        for (condition, level) in [
-            (Condition::InstallScripts, 14),
-            (package("pypi:*"), 15),
-            (package("maven:org.example.*"), 16),
-            (package("go:*"), 16),
-            (package("gem:rails"), 16),
-            (package("image:hub/library/*"), 16),
-        ] {
-            let rule = rule("a", Effect::Deny, &[condition]);
-            let set = PolicyCommand::SetRules {
-                contact: String::new(),
-                private_names: vec![Pattern::parse("npm:@acme/*").unwrap()],
-                rules: vec![rule.clone()],
-                seen: None,
-                removed_denials: None,
-            };
-            let events = vec![PolicyEvent::RuleSet { rule }];
-            for command in [set, PolicyCommand::Import { events }].map(Command::from) {
-                assert!(command.check_level(level - 1).is_err());
-                assert_eq!(command.check_level(level), Ok(()));
-            }
         }
     }
 }

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Policy;
-use crate::feature_level::Feature;
-use crate::limits::{DENIALS_MAX, DENIALS_PER_COMMAND_MAX, EXCEPTIONS_MAX};
+use crate::limits::{DENIALS_MAX, DENIALS_PER_COMMAND_MAX};
 use crate::mirror::{Denials, Rule, check_numbers};
 use crate::name::Pattern;
 use crate::rejection::{Rejection, invalid};
@@ -64,15 +63,11 @@ impl Policy {
         same
     }
 
-    /// Rejects a policy with too many rules, exceptions or denials for this feature level.
-    pub fn check_size(&self, level: u32) -> Result<(), Rejection> {
-        let exceptions = check_numbers(self.rules.values())?;
+    /// Rejects a policy with too many rules, exceptions or denials.
+    pub fn check_size(&self) -> Result<(), Rejection> {
+        check_numbers(self.rules.values())?;
         let proposed = self.rules.values().filter(|rule| Denials::accepts(rule));
         let denials = self.denials.count() + proposed.count();
-        if exceptions + denials > EXCEPTIONS_MAX {
-            // Unlike a missing feature, this is no reason for clients to try again.
-            Feature::MANY_DENIALS.check(level).or_else(|early| invalid(early.sentence))?;
-        }
         if denials > DENIALS_MAX {
             return invalid(format!(
                 "too many denials: {denials}, maximum {DENIALS_MAX}; end those that advisories now cover with `cratekeeper policy deny --undo`"
