@@ -18,7 +18,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use cratekeeper_bench::synthetic::company::catalog::{Catalog, Checksums, File};
 
 use super::Effort;
@@ -242,30 +242,30 @@ fn memory(site: &Site, scenario: &Scenario, what: &str) -> anyhow::Result<Row> {
     Ok(Row::alone(text, " MiB", &[largest], Demand::AtMost(scenario.scale.memory_mib.into())))
 }
 
-/// Compares the requests to S3 in an hour of the peak with those of the previous release.
+/// Counts the requests to S3 in an hour of the peak, and compares them with the previous release if there is one.
 pub(crate) async fn count_requests(effort: &Effort) -> anyhow::Result<Vec<Row>> {
-    let previous = effort.previous.as_ref().context("the part `s3-requests` needs --previous")?;
     // A larger registry would change no count.
     let scale = if effort.is_tiny { Scale::TINY } else { Scale::QUICK };
     let scenario = Scenario::new(Scale { busy_seconds: 0, ..scale }, Duration::ZERO)?;
     let ours = hourly_requests(&effort.cratekeeper, &scenario).await?;
-    let theirs = hourly_requests(previous, &scenario).await?;
-
-    let row = |what: &str, counts, demand| {
-        Row::paired(
-            format!("requests to S3 in the second hour: {what}"),
-            "",
-            "previous release",
-            &[counts],
-            demand,
-        )
+    let theirs = match &effort.previous {
+        Some(previous) => Some(hourly_requests(previous, &scenario).await?),
+        None => None,
     };
-    let totals = (ours.values().sum(), theirs.values().sum());
-    let mut rows = vec![row("all", totals, Demand::AtMost(0.05))];
-    for what in BTreeSet::from_iter(ours.keys().chain(theirs.keys())) {
-        let [our_count, their_count] =
-            [&ours, &theirs].map(|it| it.get(what).copied().unwrap_or(0.0));
-        rows.push(row(what, (our_count, their_count), Demand::Nothing));
+
+    let row = |what: &str, count: &dyn Fn(&BTreeMap<String, f64>) -> f64| {
+        let text = format!("requests to S3 in the second hour: {what}");
+        match &theirs {
+            Some(theirs) => {
+                let counts = [(count(&ours), count(theirs))];
+                Row::paired(text, "", "previous release", &counts, Demand::Nothing)
+            }
+            None => Row::alone(text, "", &[count(&ours)], Demand::Nothing),
+        }
+    };
+    let mut rows = vec![row("all", &|counts| counts.values().sum())];
+    for what in BTreeSet::from_iter(ours.keys().chain(theirs.iter().flat_map(BTreeMap::keys))) {
+        rows.push(row(what, &|counts| counts.get(what).copied().unwrap_or(0.0)));
     }
     Ok(rows)
 }

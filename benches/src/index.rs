@@ -39,7 +39,7 @@ struct Side {
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let scratch = tempfile::tempdir()?;
     let scratch = scratch.path();
-    let synthetic = Synthetic::write_for_older(&scratch.join("backup"), CRATES)?;
+    let synthetic = Synthetic::write(&scratch.join("backup"), CRATES)?;
     let certificate = Certificate::write(scratch)?;
     let issuer = Issuer::write(scratch)?;
     let start = async |binary: &Path, name: &str, is_public, certificate| {

@@ -142,7 +142,7 @@ enum Part {
     Recall,
     /// Three nodes with a distant bucket at the peak of such a company, during background work, and while S3 is down.
     Company,
-    /// The requests to S3 that this load causes, compared with the previous release.
+    /// The requests to S3 that this load causes.
     S3Requests,
     /// A registry of the public one's size.
     FullSize,

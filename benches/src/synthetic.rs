@@ -15,9 +15,9 @@ use anyhow::Context;
 use bytes::Bytes;
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, Actor, Checksum, Claims, CrateEvent, CrateName, Dependency,
-    DependencyKind, Event, Feature, InstallationEvent, Login, NEWEST_LEVEL, ObjectId,
-    OwnershipEvent, RequestId, Role, Scope, StreamId, TokenId, TokenText, TrustId, TrustedPipeline,
-    Version, VersionFacts, index_path, render_index_line,
+    DependencyKind, Event, InstallationEvent, Login, NEWEST_LEVEL, ObjectId, OwnershipEvent,
+    RequestId, Role, Scope, StreamId, TokenId, TokenText, TrustId, TrustedPipeline, Version,
+    VersionFacts, index_path, render_index_line,
 };
 use cratekeeper_wire::backup::{MANIFEST, Manifest, SegmentBuilder};
 use cratekeeper_wire::{Append, CHAIN_START, decode_append, encode_append, record_bytes};
@@ -80,20 +80,6 @@ impl Synthetic {
         crates: usize,
         versions_most: usize,
     ) -> anyhow::Result<Synthetic> {
-        Synthetic::write_at(directory, crates, versions_most, NEWEST_LEVEL)
-    }
-
-    /// Like `write`, but older releases can restore it, too. Each node then raises the feature level to its own.
-    pub fn write_for_older(directory: &Path, crates: usize) -> anyhow::Result<Synthetic> {
-        Synthetic::write_at(directory, crates, VERSIONS_MOST, Feature::FILE_PACKAGES.level)
-    }
-
-    fn write_at(
-        directory: &Path,
-        crates: usize,
-        versions_most: usize,
-        level: u32,
-    ) -> anyhow::Result<Synthetic> {
         let mut rng = Rng::with_seed(SEED);
         let mut order = Vec::new();
         for number in 0..crates {
@@ -110,7 +96,7 @@ impl Synthetic {
             order.extend(std::iter::repeat_n(u32::try_from(number)?, versions));
         }
         rng.shuffle(&mut order);
-        let mut history = History::new(directory, level)?;
+        let mut history = History::new(directory)?;
         history.found()?;
         let mut published = vec![0_u32; crates];
         for number in &order {
@@ -128,14 +114,13 @@ struct History {
     segment: SegmentBuilder,
     positions: BTreeMap<String, u64>,
     actor: Actor,
-    level: u32,
     index_bytes: u64,
     /// Time of the next events. Without it, one follows per minute.
     time_ms: Option<u64>,
 }
 
 impl History {
-    fn new(directory: &Path, level: u32) -> anyhow::Result<History> {
+    fn new(directory: &Path) -> anyhow::Result<History> {
         std::fs::create_dir_all(directory.join("segments"))?;
         Ok(History {
             directory: directory.to_owned(),
@@ -143,7 +128,6 @@ impl History {
             segment: SegmentBuilder::new(0, CHAIN_START),
             positions: BTreeMap::new(),
             actor: Actor::default(),
-            level,
             index_bytes: 0,
             time_ms: None,
         })
@@ -156,7 +140,7 @@ impl History {
             cluster: CLUSTER.to_owned(),
             history: "synthetic".to_owned(),
         };
-        let raised = InstallationEvent::FeatureLevelRaised { level: self.level };
+        let raised = InstallationEvent::FeatureLevelRaised { level: NEWEST_LEVEL };
         let created =
             AccountEvent::AccountCreated { login: admin.clone(), name: None, role: Role::Admin };
         let issued = AccountEvent::TokenIssued {
@@ -180,6 +164,7 @@ impl History {
             raised.in_stream(),
             created.in_stream(&admin),
             issued.in_stream(&admin),
+            AccessEvent::NamespacesRequired.in_stream(),
             AccessEvent::JobsTrusted { trust }.in_stream(),
         ])?;
         self.actor = Actor { login: Some(admin), token: Some(token_id), session: None };
@@ -217,7 +202,7 @@ impl History {
             time_ms: (self.time_ms).unwrap_or(BEGIN_MS + self.segment.last() * 60_000),
             actor: self.actor.clone(),
             request: RequestId::default(),
-            feature_level: self.level,
+            feature_level: NEWEST_LEVEL,
         });
         let append = decode_append(append)?;
         for event in &append.events {

@@ -54,7 +54,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
 pub(crate) async fn measure_changes(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let directory = tempfile::tempdir()?;
     let scratch = directory.path();
-    let synthetic = Synthetic::write_for_older(&scratch.join("backup"), CRATES)?;
+    let synthetic = Synthetic::write(&scratch.join("backup"), CRATES)?;
     let setup = Setup { nodes: 3, backup: Some(&synthetic.backup), ..Setup::default() };
     let current = Nodes::start(&effort.cratekeeper, &scratch.join("current"), &setup).await?;
     let previous = match &effort.previous {

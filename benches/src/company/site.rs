@@ -67,7 +67,6 @@ pub(super) struct Site {
 }
 
 impl Site {
-    /// Older releases accept no memory limit.
     pub(super) async fn start(
         binary: &Path,
         past: &Past,

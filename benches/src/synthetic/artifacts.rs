@@ -4,14 +4,15 @@ use std::path::Path;
 
 use anyhow::Context;
 use cratekeeper_domain::{
-    Checksum, Event, Feature, OtherHashes, OwnershipEvent, PackageEvent, PackageFile, PackageId,
+    Checksum, Event, ObjectId, OtherHashes, OwnershipEvent, PackageEvent, PackageFile, PackageId,
     Upload,
 };
 
-use super::{History, Synthetic};
+use super::{History, Synthetic, store_object};
 
 /// Content of all files.
 const JAR: [u8; 1024] = [b'j'; 1024];
+const JAR_OBJECT: ObjectId = ObjectId([1; 16]);
 
 impl Synthetic {
     /// The URL path of the file of a version of an artifact. Both count from 0.
@@ -19,13 +20,13 @@ impl Synthetic {
         format!("/maven/com/acme/kit{artifact}/1.{version}/kit{artifact}-1.{version}.jar")
     }
 
-    /// Writes the backup into `directory`, which must be empty. Older releases can restore it, too.
+    /// Writes the backup into `directory`, which must be empty.
     pub fn write_artifacts(
         directory: &Path,
         artifacts: usize,
         versions: usize,
     ) -> anyhow::Result<Synthetic> {
-        let mut history = History::new(directory, Feature::FILE_PACKAGES.level)?;
+        let mut history = History::new(directory)?;
         history.found()?;
         for version in 0..versions {
             for artifact in 0..artifacts {
@@ -37,10 +38,7 @@ impl Synthetic {
 
     /// Puts the file of all these artifacts into a store that is a directory.
     pub fn store_artifacts(store: &Path) -> anyhow::Result<()> {
-        let checksum = Checksum::of(&JAR).to_string();
-        let folder = store.join(&checksum[..2]);
-        std::fs::create_dir_all(&folder)?;
-        Ok(std::fs::write(folder.join(format!("{checksum}.crate")), JAR)?)
+        store_object(store, JAR_OBJECT, &JAR)
     }
 }
 
@@ -62,7 +60,7 @@ impl History {
                 checksum: Checksum::of(&JAR),
                 bytes: JAR.len() as u64,
                 hashes: Some(Box::new(hashes)),
-                object: None,
+                object: Some(JAR_OBJECT),
             }],
             description: String::new(),
             facts: Vec::new(),

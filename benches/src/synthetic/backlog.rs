@@ -9,8 +9,8 @@ use std::path::Path;
 use anyhow::Context;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AccessEvent, Checksum, ContentDigest, Event, Format, NEWEST_LEVEL, ObjectId, Owner,
-    OwnershipEvent, PackageEvent, PackageFile, PackageId, StreamId, Tag, TeamName, Upload,
+    AccessEvent, Checksum, ContentDigest, Event, Format, ObjectId, Owner, OwnershipEvent,
+    PackageEvent, PackageFile, PackageId, StreamId, Tag, TeamName, Upload,
 };
 use fastrand::Rng;
 use serde_json::json;
@@ -52,9 +52,8 @@ pub struct Backlog<'a> {
 impl Backlog<'_> {
     /// Writes the backup into `directory`, which must be empty.
     pub fn write_history(&self, directory: &Path) -> anyhow::Result<()> {
-        let (mut history, mut rng) = (History::new(directory, NEWEST_LEVEL)?, Rng::with_seed(SEED));
+        let (mut history, mut rng) = (History::new(directory)?, Rng::with_seed(SEED));
         history.found()?;
-        history.append(vec![AccessEvent::NamespacesRequired.in_stream()])?;
         for number in 0..TEAMS {
             let team = team(number)?;
             history.append(vec![AccessEvent::TeamCreated { team }.in_stream()])?;

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use cratekeeper_domain::{
-    AccessEvent, Checksum, FetchedFile, NEWEST_LEVEL, ObjectId, OwnershipEvent, PackageEvent,
-    PackageFile, PackageId, PublicEvent, PublicId, Upload,
+    Checksum, FetchedFile, ObjectId, OwnershipEvent, PackageEvent, PackageFile, PackageId,
+    PublicEvent, PublicId, Upload,
 };
 
 use super::History;
@@ -25,9 +25,8 @@ pub struct Past {
 impl Past {
     /// The directory `backup` must be empty.
     pub fn new(backup: &Path, store: &Path) -> anyhow::Result<Past> {
-        let mut history = History::new(backup, NEWEST_LEVEL)?;
+        let mut history = History::new(backup)?;
         history.found()?;
-        history.append(vec![AccessEvent::NamespacesRequired.in_stream()])?;
         Ok(Past { history, store: store.to_owned(), objects: 0 })
     }
 

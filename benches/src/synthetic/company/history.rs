@@ -5,10 +5,9 @@ use std::path::Path;
 
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AccessEvent, AccountEvent, Actor, Checksum, ContentDigest, Event, FetchedFile, Job, Login,
-    NEWEST_LEVEL, ObjectId, OwnershipEvent, PackageEvent, PackageFile, PackageId, PublicEvent,
-    PublicId, Role, Scope, SessionEvent, SessionId, StreamId, Tag, TokenHash, TokenId, TrustId,
-    Upload,
+    AccountEvent, Actor, Checksum, ContentDigest, Event, FetchedFile, Job, Login, ObjectId,
+    OwnershipEvent, PackageEvent, PackageFile, PackageId, PublicEvent, PublicId, Role, Scope,
+    SessionEvent, SessionId, StreamId, Tag, TokenHash, TokenId, TrustId, Upload,
 };
 use fastrand::Rng;
 
@@ -36,10 +35,9 @@ pub(super) fn release(project: usize, days_ago: u32, nth: usize) -> (String, Str
 impl Company {
     /// Writes the backup into `directory`, which must be empty.
     pub fn write_history(&self, directory: &Path) -> anyhow::Result<()> {
-        let mut history = History::new(directory, NEWEST_LEVEL)?;
+        let mut history = History::new(directory)?;
         let mut rng = Rng::with_seed(SEED);
         history.found()?;
-        history.append(vec![AccessEvent::NamespacesRequired.in_stream()])?;
         for person in (0..self.size.clients).filter(|client| !is_project(*client)) {
             history.append(account(person, &mut rng)?)?;
         }

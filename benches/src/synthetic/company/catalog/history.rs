@@ -5,8 +5,8 @@ use std::path::Path;
 
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AccessEvent, Actor, Feature, FetchedFile, PackageId, PackedLines, PublicEvent, PublicId,
-    UpstreamCrateId, UpstreamEvent, UpstreamName, Version,
+    Actor, FetchedFile, PackageId, PackedLines, PublicEvent, PublicId, UpstreamCrateId,
+    UpstreamEvent, UpstreamName, Version,
 };
 use fastrand::Rng;
 use time::OffsetDateTime;
@@ -27,12 +27,11 @@ impl Catalog {
         Size::FULL.clients / self.divisor
     }
 
-    /// Writes the backup into `directory`, which must be empty. Release 0.4.0 can restore it, too. Returns the number of events.
+    /// Writes the backup into `directory`, which must be empty. Returns the number of events.
     pub fn write_history(self, directory: &Path, checksums: &Checksums) -> anyhow::Result<u64> {
-        let mut history = History::new(directory, Feature::CAPITALS_IN_NPM.level)?;
+        let mut history = History::new(directory)?;
         let mut rng = Rng::with_seed(SEED);
         history.found()?;
-        history.append(vec![AccessEvent::NamespacesRequired.in_stream()])?;
 
         let now_ms = 1000 * u64::try_from(OffsetDateTime::now_utc().unix_timestamp())?;
         let time_ms =
