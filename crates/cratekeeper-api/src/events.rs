@@ -447,7 +447,7 @@ pub enum EventContent {
     ManifestUnblocked {
         digest: String,
     },
-    /// A retention rule has removed the version. From feature level 23 on, it expires immediately.
+    /// A retention rule has removed the version. Since release 0.6.0, it expires immediately.
     VersionRetired {
         version: String,
         rule: String,
@@ -469,7 +469,7 @@ pub enum EventContent {
         /// Null if rules apply to it again.
         reason: Option<String>,
     },
-    /// A retention rule has removed the manifest with these tags. From feature level 23 on, it expires immediately.
+    /// A retention rule has removed the manifest with these tags. Since release 0.6.0, it expires immediately.
     ManifestRetired {
         digest: String,
         tags: Vec<String>,

@@ -20,7 +20,7 @@ pub struct Policy {
     /// Up to 200 rules, 1000 exceptions and 250,000 denials. The last two have a slash in their names. Their order has no meaning: `allow` overrides `deny`,
     /// and `deny` overrides `hide`. Required, so that an empty policy does not remove all rules: for none, write `[]`.
     pub rule: Vec<Rule>,
-    /// If true, `rule` need not contain the denials of single packages and versions: those that it lacks stay in force. Needs feature level 18.
+    /// If true, `rule` need not contain the denials of single packages and versions: those that it lacks stay in force.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_denials: bool,
 }

@@ -25,7 +25,7 @@ pub struct Restoration {
     pub package: String,
     /// The version, or the digest of the manifest.
     pub release: String,
-    /// The release, and its hidden platforms and signatures. Below feature level 23, empty if nothing was hidden.
+    /// The release, and its hidden platforms and signatures.
     pub restored: Vec<String>,
     /// Versions that it needs. Only release 0.5.0 lists any.
     pub dependencies: Vec<RestoredDependency>,

@@ -138,7 +138,7 @@ impl MetadataArchive {
     }
 }
 
-/// Returns false if the source lacks the file. In a rolling upgrade, an older node can get the request. The next backup asks again.
+/// Returns false if the source lacks the file. The next backup asks again.
 async fn copy(
     source: &Source,
     objects: &Copies,

@@ -58,8 +58,6 @@ impl Downloadable for UpstreamCrateId {}
 pub struct DownloadedBy {
     records: RecordStore,
     unwritten: Mutex<Unwritten>,
-    /// The newest one that all nodes can read.
-    form: Mutex<Form>,
     writer: tokio::sync::Mutex<Writer>,
     sources: Mutex<Sources>,
 }
@@ -84,7 +82,6 @@ impl DownloadedBy {
         DownloadedBy {
             records,
             unwritten: Mutex::new(unwritten),
-            form: Mutex::new(Form::Names),
             writer: tokio::sync::Mutex::default(),
             sources: Mutex::default(),
         }
@@ -117,21 +114,21 @@ impl DownloadedBy {
         let shared = Arc::clone(self);
         cluster.answer_new_downloaders(Arc::new(move || {
             let own = Arc::clone(&shared);
-            let pack = move || own.unwritten_records(OffsetDateTime::now_utc(), *own.form.lock());
+            let pack = move || own.unwritten_records(OffsetDateTime::now_utc());
             spawn_blocking(pack).map(|packed| packed.ok()?.ok()).boxed()
         }));
     }
 
     /// Returns what this node has not written yet, as a record for each day of a batch.
-    fn unwritten_records(&self, now: OffsetDateTime, form: Form) -> io::Result<Vec<Bytes>> {
+    fn unwritten_records(&self, now: OffsetDateTime) -> io::Result<Vec<Bytes>> {
         // Downloads wait for the lock, so it is only held for the open batch, and not for the compression.
         let (mut texts, closed) = {
             let unwritten = self.unwritten.lock();
             let Unwritten { open, closed } = &*unwritten;
-            (open.texts(open.end_at(now), form)?, closed.clone())
+            (open.texts(open.end_at(now))?, closed.clone())
         };
         if let Some(batch) = closed {
-            texts.splice(..0, batch.texts(batch.until, form)?);
+            texts.splice(..0, batch.texts(batch.until)?);
         }
         texts.iter().map(|text| pack(text)).collect()
     }
@@ -173,7 +170,7 @@ impl Batch {
         self.days.values().any(|table| !table.is_empty())
     }
 
-    fn texts(&self, until: OffsetDateTime, form: Form) -> io::Result<Vec<Vec<u8>>> {
+    fn texts(&self, until: OffsetDateTime) -> io::Result<Vec<Vec<u8>>> {
         /// The node that asks knows whom it has asked.
         const ANY_NODE: u64 = 0;
         let (ends, empty) = ([self.from.date(), until.date()], Table::default());
@@ -181,7 +178,7 @@ impl Batch {
         let text = |day: Date| {
             let mut header = Header::new(day, false);
             header.add(ANY_NODE, Span::within(day, self.from, until));
-            self.days.get(&day).unwrap_or(&empty).text(header, form)
+            self.days.get(&day).unwrap_or(&empty).text(header, Form::Numbers)
         };
         days.into_iter().map(text).collect()
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_base::BlockingPool;
-use cratekeeper_cluster::{Cluster, LastDownloads, QuestionError, ReadError};
+use cratekeeper_cluster::{Cluster, LastDownloads, ReadError};
 use cratekeeper_domain::PackageId;
 use futures::FutureExt;
 use time::{Date, OffsetDateTime};
@@ -35,7 +35,6 @@ pub struct CollectedDownloads {
 /// A node that has not answered.
 pub struct MissingNode {
     pub node: u64,
-    pub reason: QuestionError,
     /// Its downloads up to this time are included anyway, because it has added them to a record.
     pub known_until_ms: Option<u64>,
 }
@@ -76,11 +75,10 @@ impl Downloads {
         for (node, answer) in answers.await? {
             match answer {
                 Ok(versions) => collected.add(versions),
-                Err(reason) => collected.missing.push(MissingNode {
-                    node,
-                    reason,
-                    known_until_ms: shared.get(&node).copied(),
-                }),
+                Err(_) => {
+                    let known_until_ms = shared.get(&node).copied();
+                    collected.missing.push(MissingNode { node, known_until_ms });
+                }
             }
         }
 

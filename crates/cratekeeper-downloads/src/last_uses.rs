@@ -8,8 +8,7 @@ use std::sync::Arc;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
-    Event, Feature, InstallationEvent, PackageId, RetentionRules, StreamId, Timestamp, day_of,
-    start_of_day,
+    Event, InstallationEvent, PackageId, RetentionRules, StreamId, Timestamp, day_of, start_of_day,
 };
 use futures::future::BoxFuture;
 use time::{Date, OffsetDateTime};
@@ -22,6 +21,8 @@ use super::use_table::{UseKey, UseTable};
 
 /// A longer pause may be a wrong clock. Shorter ones can happen every week.
 const SHORT_PAUSE_DAYS_MAX: usize = 6;
+/// Before the history reached this feature level, nodes recorded only downloads.
+const ALL_USES_LEVEL: u32 = 13;
 
 /// A snapshot of the last uses. Days count from 1970, by the time of the cluster.
 #[derive(Debug, Clone)]
@@ -60,7 +61,6 @@ pub enum UnknownUses {
         since_ms: Option<u64>,
     },
     UnreadRecords,
-    OlderRelease,
     /// The newest event is dated in the future. Compared with it, all uses would look old.
     HistoryAhead {
         until_ms: u64,
@@ -146,7 +146,7 @@ impl LastUses {
         if until_ms > milliseconds(time_of(cluster.time_ms()) + CURRENT_FOR) {
             self.unknown = Some(UnknownUses::HistoryAhead { until_ms });
         } else if first.is_none() {
-            self.unknown = Some(UnknownUses::OlderRelease);
+            self.unknown = Some(UnknownUses::UnreadRecords);
         }
 
         self.add_gap(first.map_or(u32::MAX, |it| it.saturating_sub(1)), UseGap::RecordingBegan);
@@ -193,13 +193,13 @@ impl LastUses {
     }
 }
 
-/// Returns the first day on which all nodes recorded every use. `None` while a node may have release 0.3.0, which records only downloads.
+/// Returns the first day on which all nodes recorded every use. `None` until this node has applied the event that shows it.
 pub fn uses_recorded_since(cluster: &Cluster) -> Result<Option<Date>, ReadError> {
     let mut reached_at_ms = None;
     for recorded in cluster.stream_events(&StreamId::Installation, None, usize::MAX)? {
         if let Event::Installation(InstallationEvent::FeatureLevelRaised { level }) = recorded.event
         {
-            if level < Feature::PRUNED_VERSIONS.level {
+            if level < ALL_USES_LEVEL {
                 return Ok(reached_at_ms.and_then(|at_ms| time_of(at_ms).date().next_day()));
             }
             reached_at_ms = Some(recorded.time_ms);
@@ -276,9 +276,6 @@ impl fmt::Display for UnknownUses {
             }
             UnknownUses::UnreadRecords => f.write_str(
                 "this node has not read the newest downloads; this ends a minute after it reaches the other nodes and the blob storage",
-            ),
-            UnknownUses::OlderRelease => f.write_str(
-                "some nodes may run a release that does not record all uses; this ends when the upgrade is finished",
             ),
             UnknownUses::HistoryAhead { until_ms } => write!(
                 f,

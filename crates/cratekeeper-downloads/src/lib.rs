@@ -43,7 +43,7 @@ use cratekeeper_base::now_ms;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_domain::{Feature, Login, PackageId};
+use cratekeeper_domain::{Login, PackageId};
 use cratekeeper_store::{RecordStore, RecordStoreError, Stamp};
 use futures::future::{join4, try_join_all};
 pub use known::milliseconds;
@@ -138,10 +138,7 @@ impl Downloads {
 
     /// Returns the time of the cluster if this node knows it, and remembers it.
     fn learn_time(&self, cluster: &Cluster) -> Option<OffsetDateTime> {
-        // Leaders of release 0.3.0 do not tell others the time.
-        let may_be_untold = || !has_level(cluster, Feature::RETENTION.level);
-        let agreed_ms = cluster.agreed_time_ms();
-        let time = time_of(agreed_ms.or_else(|| may_be_untold().then(|| cluster.time_ms()))?);
+        let time = time_of(cluster.agreed_time_ms()?);
         *self.clock.lock() = Some((time, Instant::now()));
         Some(time)
     }
@@ -152,20 +149,10 @@ impl Downloads {
         own.waiting.add(package.as_str(), version, Count::one(by_job));
     }
 
-    /// Records that a build needs a version, without counting a download.
+    /// Records a use without counting a download: a build needs a version, or a client has checked a manifest or pushed it again.
     pub fn note_use(&self, package: &PackageId, version: &str) {
         let mut own = self.own.lock();
         own.waiting.add(package.as_str(), version, Count::default());
-    }
-
-    /// Records that a client has checked a manifest, or pushed it again. That is a use, but not a pull.
-    pub fn note_check(&self, cluster: &Cluster, image: &PackageId, digest: &str, by_job: bool) {
-        if has_level(cluster, Feature::SCHEDULED_DELETIONS.level) {
-            self.note_use(image, digest);
-        } else {
-            // Release 0.5.0 prunes an image that has no pull.
-            self.count(image, digest, by_job);
-        }
     }
 
     /// Also remembers the account for 90 days. This is only for packages that not everyone can read.
@@ -257,7 +244,7 @@ impl Downloads {
         let mut was_behind = false;
         loop {
             // Before a node belongs to a cluster, its store may be that of another one.
-            let may_share = cluster.has_quorum() && all_nodes_count(cluster);
+            let may_share = cluster.has_quorum();
             let time = self.learn_time(cluster);
             let Some(now) = time.filter(|now| may_share && schedule.is_due(*now)) else {
                 sleep(TICK).await;
@@ -331,7 +318,7 @@ impl Downloads {
     pub async fn share_last(&self, cluster: &Cluster) {
         // With only its own clock, this node could overwrite the record of another day.
         let knows_time = self.learn_time(cluster).is_some() || self.clock.lock().is_some();
-        if !knows_time || !all_nodes_count(cluster) {
+        if !knows_time {
             return;
         }
 
@@ -465,15 +452,6 @@ fn leader_time(cluster: &Cluster) -> Option<OffsetDateTime> {
     // Until a majority has reported its clocks, there is only that of this node.
     cluster.deletion_time_ms()?;
     Some(time_of(cluster.time_ms()))
-}
-
-/// While some nodes have an older release, the numbers would be too low.
-fn all_nodes_count(cluster: &Cluster) -> bool {
-    has_level(cluster, Feature::IMAGES.level)
-}
-
-fn has_level(cluster: &Cluster, wanted: u32) -> bool {
-    cluster.feature_level().is_ok_and(|level| level >= wanted)
 }
 
 impl Own {
@@ -996,7 +974,7 @@ mod tests {
         let (_store, [mut leader, replica]) = cluster();
         replica.pull();
         replica.share(NOON).await;
-        replica.downloads.note_stopped().await.unwrap();
+        replica.downloads.announce_stop().await.unwrap();
         leader.nodes.absent = vec![2];
         for now in (0..=100).map(|day| NOON + day * DAY) {
             leader.lead(now).await;
@@ -1014,7 +992,7 @@ mod tests {
         let restarted = replica.restarted();
         restarted.share(now).await;
         restarted.pull();
-        restarted.downloads.note_stopped().await.unwrap();
+        restarted.downloads.announce_stop().await.unwrap();
         leader.nodes.absent = vec![2];
         leader.lead(now + DAY).await;
         assert!(leader.uses(now + DAY).await.unknown.is_some());
@@ -1038,7 +1016,7 @@ mod tests {
                 assert_eq!(uses.running_since() - first, gap);
             }
             for node in &nodes[..stopping] {
-                node.downloads.note_stopped().await.unwrap();
+                node.downloads.announce_stop().await.unwrap();
             }
         }
     }
@@ -1048,7 +1026,7 @@ mod tests {
         let (store, [mut node]) = cluster();
         let (records, data) = (node.downloads.records.clone(), tempfile::tempdir().unwrap());
         node.lead(NOON).await;
-        node.downloads.note_stopped().await.unwrap();
+        node.downloads.announce_stop().await.unwrap();
         let copy = std::fs::read(store.path().join("stops")).unwrap();
 
         for (day, gap) in [(2, 0), (4, 4)] {

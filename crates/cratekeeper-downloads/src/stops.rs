@@ -13,13 +13,13 @@ use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::{Feature, day_of};
+use cratekeeper_domain::day_of;
 use cratekeeper_store::{RecordStoreError, Stamp};
 use tokio::time::sleep;
 
+use super::Downloads;
 use super::known::{KnownRecords, Nodes};
 use super::record::{Counts, WriteTimes};
-use super::{Downloads, has_level};
 
 const NAME: &str = "stops";
 /// File in the data directory with the last day on which this node has shared.
@@ -136,15 +136,7 @@ impl Downloads {
     }
 
     /// Lets the others stop waiting for this node. Call this only after its listener and [`Downloads::keep_sharing`] have ended.
-    pub async fn announce_stop(&self, cluster: &Cluster) -> anyhow::Result<()> {
-        // Release 0.5.0 would start without withdrawing this.
-        if has_level(cluster, Feature::SCHEDULED_DELETIONS.level) {
-            self.note_stopped().await?;
-        }
-        Ok(())
-    }
-
-    pub(super) async fn note_stopped(&self) -> anyhow::Result<()> {
+    pub async fn announce_stop(&self) -> anyhow::Result<()> {
         let (known, waiting) = self.all(Counts::clone);
         if waiting.iter().all(Counts::is_empty)
             && let Some(nodes) = &known.nodes

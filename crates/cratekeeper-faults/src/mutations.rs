@@ -380,10 +380,6 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "A recall treats a day without a record as a day without downloads.",
     },
     FaultDescription {
-        name: "drop-downloads-of-a-full-day",
-        sentence: "All downloads of a day share one record, so the later ones of a large company do not fit.",
-    },
-    FaultDescription {
         name: "trust-clients-without-a-name",
         sentence: "A recall assumes that a client without a name is never the job of a project.",
     },
@@ -442,10 +438,6 @@ pub const MUTATIONS: &[FaultDescription] = &[
     FaultDescription {
         name: "package-file-replaced",
         sentence: "A file of a package can be published again with different content.",
-    },
-    FaultDescription {
-        name: "decision-from-incomplete-rows",
-        sentence: "A node reads the rows of a package although they lack events that an older release has stored.",
     },
     FaultDescription {
         name: "file-names-compared-exactly",

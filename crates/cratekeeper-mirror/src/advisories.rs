@@ -9,7 +9,7 @@ use cratekeeper_base::now_ms;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn};
 use cratekeeper_domain::limits::ADVISORIES_PER_EVENT_MAX;
-use cratekeeper_domain::{Actor, Advisory, AdvisoryKind, AdvisoryList, Feature, PolicyCommand};
+use cratekeeper_domain::{Actor, Advisory, AdvisoryKind, AdvisoryList, PolicyCommand};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::AdvisorySource;
 use futures::future::BoxFuture;
@@ -66,10 +66,7 @@ impl RustSec {
     /// The leader may not have a source yet, while the nodes are restarted with one. So every node can record the first advisories. A node
     /// can lead before it has caught up, and an attempt would then fail.
     fn may_record(&self) -> bool {
-        let level = self.cluster.feature_level();
-        level.is_ok_and(|level| Feature::MIRRORS.level <= level)
-            && self.cluster.policy().is_ok()
-            && (self.cluster.is_leader() || self.is_awaited())
+        self.cluster.policy().is_ok() && (self.cluster.is_leader() || self.is_awaited())
     }
 
     /// Records how the source has changed. The error is a message for the operator.
@@ -123,12 +120,6 @@ struct Recorder<'a> {
 impl LeaderTask for Recorder<'_> {
     fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
         self.advisories.may_record().then(|| cluster.time_ms())
-    }
-
-    /// The aliases are recorded as soon as the feature level allows them.
-    fn revision(&self) -> u64 {
-        let level = self.advisories.cluster.feature_level();
-        level.is_ok_and(|level| Feature::ADVISORY_ALIASES.level <= level).into()
     }
 
     fn run(&mut self, _: LeaderTurn) -> BoxFuture<'_, Duration> {

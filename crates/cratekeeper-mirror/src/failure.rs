@@ -193,11 +193,6 @@ impl MirrorFailure {
         MirrorFailure::cannot_get(UNAVAILABLE, what, upstream, &why)
     }
 
-    /// An administrator must do something before the mirror works.
-    pub(super) fn disabled(why: &str, what: &str, upstream: &UpstreamName) -> MirrorFailure {
-        MirrorFailure::cannot_get(UNAVAILABLE, what, upstream, &format!("{why}."))
-    }
-
     pub(super) fn corrupt(what: &str, upstream: &UpstreamName) -> MirrorFailure {
         let why = format!(
             "{upstream} returned bytes with a wrong checksum. Nothing was stored. Try again in a moment."

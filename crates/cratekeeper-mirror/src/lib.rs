@@ -30,7 +30,6 @@ mod verified;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use checks::Checks;
@@ -74,8 +73,6 @@ pub struct Mirrors {
     by_name: BTreeMap<UpstreamName, Arc<Mirror>>,
     /// Those of other formats. Only Maven, Python and images can have several.
     public: Vec<Arc<PublicMirror>>,
-    /// The cluster has reached the feature level for mirrors, which never falls.
-    pub are_supported: AtomicBool,
     /// The advisories about crates and public packages.
     pub osv: Arc<Osv>,
     pub uses: Uses,
@@ -147,7 +144,6 @@ impl Mirrors {
         Mirrors {
             by_name: mirrors.collect(),
             public: public.collect(),
-            are_supported: AtomicBool::new(false),
             osv: Arc::new(osv),
             uses: Uses::new(cluster.clone()),
             past_policy: PastPolicy::default(),

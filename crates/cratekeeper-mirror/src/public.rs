@@ -24,7 +24,7 @@ pub mod work;
 use std::sync::Arc;
 
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::{Feature, Format, PublicId, UpstreamName};
+use cratekeeper_domain::{Format, PublicId, UpstreamName};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::Upstream;
 use documents::Documents;
@@ -83,13 +83,10 @@ impl PublicMirror {
             go: Checksums::new(&name, &upstream, cluster, store, &measures),
         });
         let files = Files::new(&prober, disk);
-        let levels = cluster.clone();
-        let allows_objects =
-            move || levels.feature_level().is_ok_and(|it| it >= Feature::CHANGING_OBJECTS.level);
         PublicMirror {
             names: PublicNames::default(),
             documents: Documents::new(&prober),
-            changing: changing::Records::new(&name, store, &files.stored, allows_objects),
+            changing: changing::Records::new(&name, store, &files.stored),
             changing_tasks: changing::Tasks::default(),
             files,
             go_queries: GoQueries::default(),

@@ -26,6 +26,5 @@ pub(crate) use settings::{
 };
 pub(crate) use show::{has_secrets, json, one_line, shared_hash, toml_text};
 pub(crate) use validate::{
-    Stores, cluster_id, encryption, low_level_warning, path_warning, relative_store,
-    restored_start, stores, validate,
+    Stores, cluster_id, encryption, path_warning, relative_store, restored_start, stores, validate,
 };

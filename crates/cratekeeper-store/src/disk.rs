@@ -29,7 +29,6 @@ use crate::popular::PopularFiles;
 use crate::proof::VerifiedFiles;
 
 /// Directory for claims and objects that are still being written. Its existence also shows that this is a store and not an empty mount point.
-/// Older releases write tarballs there, too. On file systems without a journal, their syncs then wait for each other.
 pub(crate) const INCOMING: &str = "incoming";
 /// How long opening the store can take. A directory that does not respond must not delay the start of a node.
 const PREPARE_WITHIN: Duration = Duration::from_secs(2);
@@ -43,8 +42,6 @@ pub struct Disk {
     /// The file CLUSTER was seen. If it is missing later, the root is an empty mount point.
     pub(crate) claimed: Arc<AtomicBool>,
     pub(crate) condition: Arc<Condition>,
-    /// All nodes find tarballs in `ab`.
-    flat: Arc<AtomicBool>,
     /// The directory is ready for writes.
     prepared: Arc<AtomicBool>,
     /// Directories whose own names are already synced to disk, and in which a crash has left nothing behind.
@@ -92,7 +89,7 @@ impl Disk {
 
     /// Returns a store in a backup. Only a write creates its directory.
     pub(crate) fn in_backup(root: PathBuf) -> Disk {
-        Disk { in_backup: true, flat: Arc::new(AtomicBool::new(true)), ..Disk::new(root) }
+        Disk { in_backup: true, ..Disk::new(root) }
     }
 
     fn new(root: PathBuf) -> Disk {
@@ -101,7 +98,6 @@ impl Disk {
             fsync_failed: Arc::new(AtomicBool::new(false)),
             claimed: Arc::default(),
             condition: Arc::default(),
-            flat: Arc::default(),
             prepared: Arc::default(),
             named: Arc::default(),
             volume: Arc::default(),

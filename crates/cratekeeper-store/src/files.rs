@@ -21,13 +21,6 @@ pub enum Download {
 }
 
 impl Store {
-    /// From now on, stores new files with fewer syncs, in a place where releases before 0.3 do not find them.
-    pub fn store_flat(&self) {
-        if let Store::Disk(disk) = self {
-            disk.store_flat();
-        }
-    }
-
     /// Verifies the bytes of `source` and stores them under `checksum`. They are durable when this returns. Storing the same bytes
     /// twice creates one file.
     /// Fails with `Corrupt` and stores nothing if the size is not `bytes` or the checksum does not match.

@@ -56,8 +56,7 @@ async fn read(store: &Store, checksum: &Checksum) -> Result<Vec<u8>, StoreError>
 
 fn path_of(directory: &TempDir, checksum: &Checksum) -> PathBuf {
     let name = checksum.to_string();
-    let outer = directory.path().join("tarballs").join(&name[..2]);
-    outer.join(&name[2..4]).join(format!("{name}.crate"))
+    directory.path().join("tarballs").join(&name[..2]).join(format!("{name}.crate"))
 }
 
 /// Counts the files that are neither tarballs nor the claim.
@@ -110,22 +109,16 @@ async fn a_tarball_can_be_stored_twice_and_read() {
 #[tokio::test]
 async fn tarballs_of_older_releases_stay_where_they_are() {
     let (directory, store) = new_store().await;
-    let older = put(&directory, &store, b"older").await;
-    store.store_flat();
-    let newer = put(&directory, &store, b"newer").await;
-    assert!(path_of(&directory, &older).exists());
-    let name = newer.to_string();
-    let flat = format!("tarballs/{}/{name}.crate", &name[..2]);
-    assert!(directory.path().join(flat).exists());
+    let checksum = Checksum::of(b"older");
+    let name = checksum.to_string();
+    let inner = directory.path().join("tarballs").join(&name[..2]).join(&name[2..4]);
+    fs::create_dir_all(&inner).unwrap();
+    fs::write(inner.join(format!("{name}.crate")), b"older").unwrap();
+    assert_eq!(read(&store, &checksum).await.unwrap(), b"older");
+    assert_eq!(store.size(&checksum).await.unwrap(), Some(5));
 
     put(&directory, &store, b"older").await;
-    let again = Store::disk(directory.path().join("tarballs")).await;
-    put(&directory, &again, b"newer").await;
-    assert!(!path_of(&directory, &newer).exists(), "stored twice");
-    for (checksum, bytes) in [(older, b"older"), (newer, b"newer")] {
-        assert_eq!(read(&again, &checksum).await.unwrap(), bytes);
-        assert_eq!(again.size(&checksum).await.unwrap(), Some(5));
-    }
+    assert!(!path_of(&directory, &checksum).exists(), "stored twice");
 }
 
 #[tokio::test]

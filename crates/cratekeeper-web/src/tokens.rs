@@ -137,10 +137,8 @@ fn computer_token(visit: &Visit, id: TokenId, text: &TokenText) -> Result<IssueT
 
 /// Returns patterns for everything that this registry serves. Without any, a token is only valid for crates, unless it is that of an administrator.
 pub(super) fn all_packages(app: &App) -> Result<Vec<Pattern>, ApiError> {
-    let level = app.cluster.feature_level()?;
-    let others = app.settings.packages.formats.iter();
     let mut patterns = Vec::new();
-    for format in others.filter(|format| format.check_level(level).is_ok()) {
+    for format in &app.settings.packages.formats {
         patterns.push(Pattern::parse(&format!("{}:*", format.as_str()))?);
     }
     if !patterns.is_empty() {

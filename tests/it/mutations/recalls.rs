@@ -1,9 +1,8 @@
-//! Recalls in a company whose projects share an account, with a missing record, an image on top of another, an old token or a full day.
+//! Recalls in a company whose projects share an account, with a missing record, an image on top of another or an old token.
 
 use futures::FutureExt;
 
 use super::{Detector, Stage};
-use crate::recall::full_day::a_full_day_drops_nothing;
 use crate::recall::traces::releases_are_traced;
 use crate::recall::unnamed::an_old_token_leaves_doubt;
 use crate::recall::{Company, Services};
@@ -24,11 +23,6 @@ pub(super) const DETECTORS: &[Detector] = &[
         scenario: |stage| trust_clients_without_a_name(stage).boxed_local(),
         mutations: &[("trust-clients-without-a-name", "a client without a name is lost")],
     },
-    Detector {
-        name: "a recall of a download after a very full day",
-        scenario: |stage| drop_downloads_of_a_full_day(stage).boxed_local(),
-        mutations: &[("drop-downloads-of-a-full-day", "a download is dropped")],
-    },
 ];
 
 async fn trace(stage: Stage) {
@@ -39,8 +33,4 @@ async fn trace(stage: Stage) {
 
 async fn trust_clients_without_a_name(stage: Stage) {
     an_old_token_leaves_doubt(async |setup| stage.start(setup).await).await;
-}
-
-async fn drop_downloads_of_a_full_day(stage: Stage) {
-    a_full_day_drops_nothing(async |setup| stage.start(setup).await).await;
 }

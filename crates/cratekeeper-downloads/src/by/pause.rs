@@ -7,15 +7,13 @@ use std::fs::{self, File};
 use std::io;
 use std::path::Path;
 
-use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::Feature;
 use cratekeeper_store::RecordStore;
 use time::OffsetDateTime;
 use zstd::zstd_safe::DCtx;
 
 use super::header::TICK;
 use super::record::Reader;
-use super::table::{Form, Table};
+use super::table::Table;
 use super::{Batch, DownloadedBy};
 
 /// In the data directory.
@@ -31,8 +29,8 @@ impl DownloadedBy {
     }
 
     /// Call this when the node no longer serves anything.
-    pub async fn pause(&self, cluster: &Cluster, data_dir: &Path) {
-        let Some(content) = self.file_at(cluster.feature_level().unwrap_or_default()) else {
+    pub async fn pause(&self, data_dir: &Path) {
+        let Some(content) = self.pause_file() else {
             return;
         };
         if let Err(error) = tokio::fs::write(data_dir.join(FILE), content).await {
@@ -40,8 +38,7 @@ impl DownloadedBy {
         }
     }
 
-    /// Returns `None` if an older release could start next. It would serve downloads, and leave the file in place.
-    pub(super) fn file_at(&self, level: u32) -> Option<Vec<u8>> {
+    pub(super) fn pause_file(&self) -> Option<Vec<u8>> {
         let (from, has_entries) = {
             let unwritten = self.unwritten.lock();
             let from = unwritten.batches().map(|batch| batch.from).min()?;
@@ -49,11 +46,10 @@ impl DownloadedBy {
         };
         let seconds = from.unix_timestamp();
         if !has_entries {
-            return (Feature::PUBLIC_PYTHON.level <= level).then(|| format!("{seconds}\n").into());
+            return Some(format!("{seconds}\n").into());
         }
 
-        Feature::RECORDS_IN_PARTS.check(level).ok()?;
-        let records = self.unwritten_records(OffsetDateTime::now_utc(), Form::Numbers).ok()?;
+        let records = self.unwritten_records(OffsetDateTime::now_utc()).ok()?;
         let mut content = format!("{seconds} {}\n", records.len()).into_bytes();
         for record in records {
             content.extend(u32::try_from(record.len()).ok()?.to_be_bytes());
@@ -77,7 +73,7 @@ pub(super) fn batch_in(content: &[u8], now: OffsetDateTime) -> Option<Batch> {
         (record, rest) = after.split_at_checked(u32::from_be_bytes(*length) as usize)?;
         let (header, reader) = Reader::open(&mut context, record, None).ok()?;
         let table = batch.days.entry(header.day).or_default();
-        table.add_all(&Table::read(reader, Form::Numbers).ok()?);
+        table.add_all(&Table::read(reader).ok()?);
         table.lacks_downloads |= header.lacks_downloads;
         table.lacks_audits |= header.lacks_audits;
     }

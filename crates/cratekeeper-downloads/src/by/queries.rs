@@ -13,7 +13,6 @@ use super::header::DownloadLogGap;
 use super::parts::{Part, Parts};
 use super::record::{Evidence, Line};
 use super::scan::{Coverage, Scope, UnwrittenRecord, Visit};
-use super::table::Form;
 use super::{Downloadable, DownloadedBy, Downloader, RECORDED_DAYS, first_day};
 
 /// Maximum number of questions that a node works on at the same time. More have to wait.
@@ -187,7 +186,7 @@ impl DownloadedBy {
         let search = Search { found: T::default(), is_wanted: selection.is_wanted, add };
 
         // This comes first, because downloads move from here to the records. An empty record counts as corrupt.
-        let own = self.unwritten_records(now, Form::Numbers);
+        let own = self.unwritten_records(now);
         let records = own.unwrap_or_else(|_| vec![Bytes::new()]).into_iter();
         let unwritten = records.map(|bytes| UnwrittenRecord { node: None, bytes });
         let mut coverage = Coverage::default();

@@ -9,7 +9,7 @@
 //! npm/react 18.2.0 0 1 2?
 //! ```
 //!
-//! Below feature level 18, a day has no parts. The lines then follow the header of the day, and repeat the names:
+//! Release 0.4.0 wrote no parts. Its lines follow the header of the day, and repeat the names:
 //!
 //! ```text
 //! 2026-11-21 1=0-86400 2=0-86400

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 const MIB: usize = 1024 * 1024;
-/// Maximum size of a table. One with numbers then has about 7 million pairs of a client and a version, and one with names about a million.
+/// Maximum size of a table. It then has about 7 million pairs of a client and a version.
 pub(super) const TABLE_BYTES_MAX: usize = 32 * MIB;
 /// How much of that audits can fill.
 const AUDIT_BYTES_MAX: usize = 12 * MIB;

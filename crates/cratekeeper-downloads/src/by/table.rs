@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::downloader::{UNNAMED, is_name};
 use super::header::Header;
 use super::parts::{Part, source_of};
 use super::record::{AUDIT_MARK, Evidence, NAMES_MARK, Numbering, Reader, SOURCE_MARK};
@@ -18,17 +17,15 @@ const COMPRESSION_LEVEL: i32 = 3;
 const OVERHEAD_BYTES: usize = 64;
 
 /// How the lines of a record name a client.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Form {
-    #[default]
     Numbers,
-    /// Release 0.4.0 knows only this one.
+    /// For the main record of a day. It has lines only if release 0.4.0 has written them.
     Names,
 }
 
 #[derive(Default)]
 pub(super) struct Table {
-    form: Form,
     names: Names,
     /// By package and version. The holders are sorted.
     lines: BTreeMap<Box<str>, Vec<Holder>>,
@@ -49,13 +46,9 @@ struct Names {
 struct Holder(u32);
 
 impl Table {
-    pub(super) fn new(form: Form) -> Table {
-        Table { form, ..Table::default() }
-    }
-
     /// Keeps everything that the record has, whatever the limits are.
-    pub(super) fn read(reader: Reader<'_>, form: Form) -> io::Result<Table> {
-        let (mut table, mut numbering) = (Table::new(form), Numbering::default());
+    pub(super) fn read(reader: Reader<'_>) -> io::Result<Table> {
+        let (mut table, mut numbering) = (Table::default(), Numbering::default());
         reader.for_each(|line| {
             let (names, space) = (&mut table.names, &mut table.space);
             let clients = numbering.clients(line, |name| names.place(name, space));
@@ -120,11 +113,7 @@ impl Table {
     }
 
     fn count(&mut self, subject: &str, holder: Holder, begins_line: bool) {
-        let bytes = usize::from(begins_line) * memory_for(subject)
-            + match self.form {
-                Form::Numbers => size_of::<Holder>(),
-                Form::Names => self.names.of(holder).len() + 1 + AUDIT_MARK.len(),
-            };
+        let bytes = usize::from(begins_line) * memory_for(subject) + size_of::<Holder>();
         match holder.evidence() {
             Evidence::Download => self.space.add(bytes),
             Evidence::Audit => self.space.add_audit(bytes, holder.place(), memory_for(subject)),
@@ -165,15 +154,8 @@ impl Table {
     }
 
     fn write_names(&self, text: &mut Vec<u8>, holders: &[Holder]) -> io::Result<()> {
-        let mut sorted: BTreeMap<&str, Evidence> = BTreeMap::new();
-        for holder in holders {
-            // Release 0.4.0 has one word for all clients without a name.
-            let name = Some(self.names.of(*holder)).filter(|word| is_name(word));
-            let known = sorted.entry(name.unwrap_or(UNNAMED));
-            let strongest = known.or_insert(Evidence::Audit);
-            *strongest = holder.evidence().max(*strongest);
-        }
-        sorted.into_iter().try_for_each(|(name, how)| write!(text, " {name}{}", mark(how)))
+        let mut all = holders.iter();
+        all.try_for_each(|it| write!(text, " {}{}", self.names.of(*it), mark(it.evidence())))
     }
 }
 

@@ -42,7 +42,6 @@ impl Store {
         let mut node = DownloadedBy::with(RecordStore::directory(self.0.path().to_owned()), batch);
         let all = (1..=count).collect();
         node.writer.get_mut().nodes = Some(Nodes { own, all, ..Nodes::default() });
-        *node.form.get_mut() = Form::Numbers;
         node
     }
 
@@ -53,6 +52,11 @@ impl Store {
     fn path_of(&self, name: &str, time: OffsetDateTime) -> std::path::PathBuf {
         let part = Part::of(&npm(name).to_string());
         self.0.path().join(name_of(time.date(), Some(part)))
+    }
+
+    /// Stores the record of a day as release 0.4.0 wrote it.
+    fn write_without_parts(&self, time: OffsetDateTime, text: &str) {
+        fs::write(self.path(time), pack(text.as_bytes()).unwrap()).unwrap();
     }
 
     fn text(&self, time: OffsetDateTime) -> String {
@@ -69,11 +73,6 @@ fn unpacked(record: &[u8]) -> String {
 }
 
 impl DownloadedBy {
-    fn with_names(self) -> DownloadedBy {
-        *self.form.lock() = Form::Names;
-        self
-    }
-
     fn download(&self, name: &str, by: &Downloader, time: OffsetDateTime) {
         let text = subject(npm(name), "1.0.0");
         self.add(&text, by, Evidence::Download, || time.date());
@@ -107,27 +106,18 @@ impl DownloadedBy {
 }
 
 #[tokio::test]
-async fn during_an_upgrade_all_nodes_write_what_release_0_4_0_reads() {
+async fn a_record_without_parts_is_read() {
     let store = Store::new();
-    let nodes = [1, 2, 3].map(|own| store.node(own, 3, NOON).with_names());
-    let [api, web] = ["shop/api", "shop/web"].map(|it| Downloader::project("gitlab", it));
-    nodes[0].download("react", &person("alice"), NOON);
-    nodes[0].audit("react", &api, NOON);
-    nodes[1].download("react", &api, NOON);
-    nodes[1].download("react-dom", &Downloader::unnamed(), NOON);
-    nodes[2].download("react-dom", &Downloader::unrecorded_person(), NOON);
-    nodes[2].audit("react", &web, NOON);
-    nodes[2].audit("react", &person("alice"), NOON);
-    nodes[2].audit("axios", &web, NOON);
-    futures::future::join_all(nodes.iter().map(|it| it.write_at(NOON + MINUTE))).await;
-    insta::assert_snapshot!(store.text(NOON), @r"
-    2026-11-21 1=43200-43260 2=43200-43260 3=43200-43260
-    npm/axios 1.0.0 gitlab:shop/web?
-    npm/react 1.0.0 alice gitlab:shop/api gitlab:shop/web?
-    npm/react-dom 1.0.0 -
-    ");
+    store.write_without_parts(
+        NOON,
+        "2026-11-21 1=43200-43260\n\
+         npm/axios 1.0.0 gitlab:shop/web?\n\
+         npm/react 1.0.0 alice gitlab:shop/api gitlab:shop/web?\n\
+         npm/react-dom 1.0.0 -\n",
+    );
     let (now, id) = (NOON + MINUTE, npm("react"));
-    let downloaded = nodes[0].downloaded_at(now, id.upstream(), 0).await;
+    let node = store.node(1, 1, now);
+    let downloaded = node.downloaded_at(now, id.upstream(), 0).await;
     assert!(downloaded.contains(&id, "1.0.0") && !downloaded.contains(&id, "1.0.1"));
     assert!(!downloaded.contains(&npm("axios"), "1.0.0"), "an audit");
 }
@@ -135,9 +125,7 @@ async fn during_an_upgrade_all_nodes_write_what_release_0_4_0_reads() {
 #[tokio::test]
 async fn a_day_keeps_its_lines_when_it_gets_parts() {
     let (store, api) = (Store::new(), Downloader::project("gitlab", "shop/api"));
-    let old = store.node(1, 2, NOON).with_names();
-    old.download("react", &person("alice"), NOON);
-    old.write_at(NOON + MINUTE).await;
+    store.write_without_parts(NOON, "2026-11-21 1=43200-43260\nnpm/react 1.0.0 alice\n");
 
     let new = store.node(2, 2, NOON);
     new.download("react", &api, NOON);
@@ -155,7 +143,7 @@ async fn a_day_keeps_its_lines_when_it_gets_parts() {
     = gitlab:shop/api -person bob
     npm/react 1.0.0 0 1 1?
     ");
-    let users = old.users_of("react", NOON + 2 * MINUTE).await;
+    let users = new.users_of("react", NOON + 2 * MINUTE).await;
     let names = Vec::from_iter(users.keys().map(Downloader::as_str));
     assert_eq!(names, ["-", "alice", "bob", "gitlab:shop/api"]);
 }
@@ -216,7 +204,7 @@ async fn a_restart_shows_a_gap_only_after_a_crash_and_then_immediately() {
         store.node(1, 1, NOON - HOUR).write_at(NOON).await;
         let restarted = store.node(1, 1, if has_crashed { now } else { NOON });
 
-        let records = restarted.unwritten_records(now, Form::Names).unwrap();
+        let records = restarted.unwritten_records(now).unwrap();
         let of_node = |bytes| UnwrittenRecord { node: Some(1), bytes };
         let scope = Scope { first: NOON.date(), parts: [Part::Sources].into() };
         let (unwritten, mut coverage) = (records.into_iter().map(of_node), Coverage::default());
@@ -237,9 +225,8 @@ async fn a_stop_keeps_what_the_store_has_not_accepted() {
     node.download("react", &person("alice"), now);
     assert!(node.share_at(|| now).await.is_err());
     node.download("react", &person("bob"), now);
-    assert_eq!(node.file_at(17), None);
 
-    let content = node.file_at(18).unwrap();
+    let content = node.pause_file().unwrap();
     assert!((0..content.len()).all(|end| pause::batch_in(&content[..end], now).is_none()));
     fs::remove_dir(store.path_of("react", now)).unwrap();
     let restarted = store.node_with(1, 1, pause::batch_in(&content, now).unwrap());
@@ -384,7 +371,7 @@ async fn records_are_used_again_after_90_days() {
 #[tokio::test]
 async fn no_client_can_forge_a_line_or_a_name() {
     let store = Store::new();
-    let node = store.node(1, 1, NOON).with_names();
+    let node = store.node(1, 1, NOON);
     let project = Downloader::project("gitlab", "a bob\nnpm/axios 1.0.0 bob%ä?");
     node.download("react", &project, NOON);
     let long = "1".repeat(65);
@@ -394,9 +381,11 @@ async fn no_client_can_forge_a_line_or_a_name() {
     node.note_audit(&npm("react"), "1.0.0", &Downloader::unnamed());
     assert_eq!(Vec::from_iter(node.unwritten.lock().open.days.keys()), [&NOON.date()]);
     node.write_at(NOON).await;
-    insta::assert_snapshot!(store.text(NOON), @r"
-    2026-11-21 1=43200-43200
-    npm/react 1.0.0 gitlab:a%20bob%0Anpm/axios%201.0.0%20bob%25%C3%A4%3F
+    let text = store.text_of("react", NOON);
+    let (_header, lines) = text.split_once('\n').unwrap();
+    insta::assert_snapshot!(lines, @r"
+    = gitlab:a%20bob%0Anpm/axios%201.0.0%20bob%25%C3%A4%3F
+    npm/react 1.0.0 0
     ");
     let endless = Downloader::project("gitlab", &"x".repeat(100_000));
     assert!(endless.as_str().len() < 250);
@@ -405,22 +394,28 @@ async fn no_client_can_forge_a_line_or_a_name() {
 #[tokio::test]
 async fn audits_of_one_client_displace_nothing_else() {
     let store = Store::new();
-    let (node, mallory) = (store.node(1, 1, NOON).with_names(), person("mallory"));
+    let (node, mallory) = (store.node(1, 1, NOON), person("mallory"));
+    // The versions of one package share a part.
+    let add = |version: String, by: &Downloader, evidence: Evidence| {
+        node.add(&subject(npm("react"), &version), by, evidence, || NOON.date());
+    };
     let mut sizes = Vec::new();
-    for round in 0..2 {
+    for round in 1..=2_u32 {
         for number in 0..8000 {
-            node.audit(&format!("{round}-{number:0150}"), &mallory, NOON);
+            add(format!("{round}-{number:0150}"), &mallory, Evidence::Audit);
         }
-        node.audit(&format!("z{round}"), &person("alice"), NOON);
-        node.download(&format!("z{round}"), &mallory, NOON);
-        node.write_at(NOON).await;
-        let text = store.text(NOON);
-        assert!(text.ends_with(&format!("npm/z{round} 1.0.0 alice? mallory\n")));
+        add(format!("z{round}"), &person("alice"), Evidence::Audit);
+        add(format!("z{round}"), &mallory, Evidence::Download);
+        node.write_at(NOON + round * MINUTE).await;
+        let text = store.text_of("react", NOON);
+        assert!(text.contains("\n= mallory alice\n"));
+        assert!(text.ends_with(&format!("npm/react z{round} 0 1?\n")));
         sizes.push(text.len());
     }
     assert!(sizes[1] < sizes[0] + 300, "{sizes:?}");
-    assert_eq!(node.lacks(NOON).await, [(NOON.date(), DownloadLogGap::Audits)]);
-    assert_eq!(node.missing_day(0, NOON).await, None);
+    let now = NOON + 2 * MINUTE;
+    assert_eq!(node.lacks(now).await, [(NOON.date(), DownloadLogGap::Audits)]);
+    assert_eq!(node.missing_day(0, now).await, None);
 }
 
 #[test]

@@ -7,7 +7,6 @@ use std::time::Duration;
 use anyhow::Context;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::Feature;
 use cratekeeper_store::RecordStoreError;
 use futures::{StreamExt, stream};
 use time::{Date, OffsetDateTime};
@@ -52,9 +51,6 @@ enum Content {
 impl DownloadedBy {
     /// Never returns.
     pub async fn keep_sharing(&self, cluster: &Cluster) {
-        // A recall can ask before the first write.
-        self.note_level(cluster);
-
         // Before a node belongs to a cluster, its store may be that of another one.
         while !cluster.has_quorum() && cluster.reads_without_quorum_left().is_none() {
             sleep(CHECK_INTERVAL).await;
@@ -71,15 +67,7 @@ impl DownloadedBy {
         }
     }
 
-    fn note_level(&self, cluster: &Cluster) {
-        let level = cluster.feature_level();
-        if level.is_ok_and(|level| level >= Feature::RECORDS_IN_PARTS.level) {
-            *self.form.lock() = Form::Numbers;
-        }
-    }
-
     async fn note_cluster(&self, cluster: &Cluster) {
-        self.note_level(cluster);
         if let Ok(current) = Nodes::of(cluster).await {
             self.writer.lock().await.nodes = Some(current);
         }
@@ -149,35 +137,25 @@ impl DownloadedBy {
                 writer.used_ratio = 0.0;
                 self.clear_expired_parts(day).await?;
             }
-            let form = *self.form.lock();
-            let parts = match form {
-                Form::Numbers => Some(self.write_parts(day, batch, nodes.own, writer).await?),
-                Form::Names => None,
-            };
+            let parts = self.write_parts(day, batch, nodes.own, writer).await?;
 
             let (batch, nodes) = (Arc::clone(batch), nodes.clone());
-            let (has_parts, has_existed) = (parts.is_some(), writer.written == Some(day));
-            let confirm = move |header: &mut Header, table: &mut Table| {
+            let has_existed = writer.written == Some(day);
+            let confirm = move |header: &mut Header, _: &mut Table| {
                 let (span, noted) = (Span::within(day, batch.from, batch.until), &batch.days[&day]);
                 // The answer to an earlier attempt may have been lost.
                 let is_repeated = header.covers(nodes.own, span);
-                for part in parts.iter().flatten() {
+                for part in &parts {
                     if !is_repeated || !header.writes.contains_key(part) {
                         header.count_write(*part);
                     }
-                }
-                if parts.is_none() {
-                    table.add_all(noted);
                 }
                 header.lacks_downloads |= noted.lacks_downloads;
                 header.lacks_audits |= noted.lacks_audits;
                 header.add_members(&nodes.all);
                 header.add(nodes.own, span);
             };
-            let used_ratio = self.change(day, None, has_existed, confirm).await?;
-            if !has_parts {
-                writer.used_ratio = writer.used_ratio.max(used_ratio);
-            }
+            self.change(day, None, has_existed, confirm).await?;
             writer.written = Some(day);
         }
         self.unwritten.lock().closed = None;
@@ -246,10 +224,10 @@ impl DownloadedBy {
             let (bytes, stamp) = stored.map(|entry| (entry.bytes, entry.stamp)).unzip();
             let edit = Arc::clone(&edit);
             let editing = spawn_blocking(move || {
-                let (mut header, mut table) = match Content::of(bytes.as_deref(), day, form) {
+                let (mut header, mut table) = match Content::of(bytes.as_deref(), day) {
                     Content::Intact(header, table) => (header, *table),
-                    Content::Absent => (Header::new(day, has_existed), Table::new(form)),
-                    Content::Corrupt => (Header::new(day, true), Table::new(form)),
+                    Content::Absent => (Header::new(day, has_existed), Table::default()),
+                    Content::Corrupt => (Header::new(day, true), Table::default()),
                 };
                 edit(&mut header, &mut table);
                 let packed = pack(&table.text(header, form)?)?;
@@ -274,13 +252,13 @@ fn offset_of(nodes: &Nodes) -> i64 {
 }
 
 impl Content {
-    fn of(bytes: Option<&[u8]>, day: Date, form: Form) -> Content {
+    fn of(bytes: Option<&[u8]>, day: Date) -> Content {
         let Some(bytes) = bytes else {
             return Content::Absent;
         };
         match Reader::open(&mut DCtx::create(), bytes, None) {
             Ok((header, _)) if header.day != day => Content::Absent,
-            Ok((header, reader)) => Table::read(reader, form)
+            Ok((header, reader)) => Table::read(reader)
                 .map_or(Content::Corrupt, |table| Content::Intact(header, table.into())),
             Err(_) => Content::Corrupt,
         }

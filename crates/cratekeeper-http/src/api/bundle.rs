@@ -17,8 +17,8 @@ use cratekeeper_api::{BundleContents, BundlePosition, ExportablePackage};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, CommandOutcome, ReadError};
 use cratekeeper_domain::{
-    Actor, Checksum, Feature, PolicyCommand, PolicyEvent, PublicCommand, PublicId, StreamId,
-    UpstreamName, shown,
+    Actor, Checksum, PolicyCommand, PolicyEvent, PublicCommand, PublicId, StreamId, UpstreamName,
+    shown,
 };
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::{is_public, must_be_public};
@@ -196,8 +196,6 @@ pub(crate) async fn follow(
     request: BundleRequest,
 ) -> Result<Json<BundlePosition>, ApiError> {
     let (app, mirror) = (&request.app, &request.mirror);
-    let format = mirror.upstream.format();
-    Feature::public(format).check(app.cluster.feature_level()?)?;
     // Each upstream has its own position, because a bundle or an import can leave it out. Both parts must fit into the ID of a history.
     let (other, upstream) = (request.required("history")?, mirror.name.as_str());
     let history = format!("{other:.16}/{upstream:.47}");

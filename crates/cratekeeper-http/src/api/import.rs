@@ -110,7 +110,7 @@ fn commands(records: &[u8], policy: &Policy, imported: u64) -> Result<Vec<Comman
     commands.collect()
 }
 
-/// Returns an event with the advisories that were imported without their aliases, because the feature level did not allow those yet.
+/// Returns an event with the advisories that a release before 0.7.0 has imported without their aliases.
 fn missing_aliases(
     earlier: impl Iterator<Item = Advisory>,
     policy: &Policy,

@@ -8,7 +8,7 @@ use axum::response::IntoResponse;
 use cratekeeper_api::policy_file::policy_to_api;
 use cratekeeper_api::{Acknowledgment, Policy};
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_domain::{Condition, Effect, Feature, PolicyCommand, Rule, Visibility};
+use cratekeeper_domain::{Condition, Effect, PolicyCommand, Rule, Visibility};
 use cratekeeper_mirror::public::owner::is_public;
 use cratekeeper_services::app::App;
 use http::header::{ETAG, IF_MATCH};
@@ -29,7 +29,7 @@ use crate::response::etag;
 /// Needs the scope `policy`.
 #[utoipa::path(
     get, path = "/api/v1/policy", operation_id = "get_policy", tag = "mirrors",
-    params(("keeps_denials" = Option<bool>, Query, description = "If true, leave out the denials of single packages and versions. From feature level 18 on, the answer then has `keeps_denials`. Before, it contains all denials.")),
+    params(("keeps_denials" = Option<bool>, Query, description = "If true, leave out the denials of single packages and versions. The answer then has `keeps_denials`.")),
     responses(
         (status = 200, description = "All rules, including exceptions and denials.", body = Policy,
             headers(("etag" = String, description = "Changes with the rules."))),
@@ -42,8 +42,7 @@ pub(crate) async fn show(
     _editor: PolicyEditor,
     uri: Uri,
 ) -> Result<impl IntoResponse, ApiError> {
-    let keeps_denials = flag(uri.query(), "keeps_denials")
-        && Feature::MANY_DENIALS.level <= app.cluster.feature_level()?;
+    let keeps_denials = flag(uri.query(), "keeps_denials");
     let policy = app.cluster.policy()?;
     let etag = format!("\"{}\"", policy.changed);
     let render = move || Json(policy_to_api(&policy, keeps_denials)).into_response();
@@ -84,21 +83,12 @@ pub(crate) async fn replace(
         }
     }
 
-    let (mut rules, mut removed_denials) = (new.rules, Some(new.removed_denials));
-    if new.feature_level < Feature::MANY_DENIALS.level {
-        // An older leader needs all rules.
-        let removed = removed_denials.take().unwrap_or_default();
-        let proposed = new.current.proposed(Vec::new(), rules, &removed);
-        proposed.check_size(new.feature_level)?;
-        let all = proposed.rules.values().chain(proposed.denials.all());
-        rules = all.cloned().collect();
-    }
     let command = PolicyCommand::SetRules {
         contact: new.contact,
         private_names: new.private_names,
-        rules,
+        rules: new.rules,
         seen,
-        removed_denials,
+        removed_denials: Some(new.removed_denials),
     };
     caller.execute(command).await?;
     Ok(Json(Acknowledgment::DONE))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use cratekeeper_api::policy_file::{parse_private_names, parse_rules};
 use cratekeeper_api::{self as api, Conditions};
 use cratekeeper_domain::limits::{DENIALS_MAX, EXCEPTIONS_MAX, RULES_MAX};
-use cratekeeper_domain::{Feature, Format, Pattern, Policy, Rule, validate_policy};
+use cratekeeper_domain::{Format, Pattern, Policy, Rule, validate_policy};
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_services::app::{App, UNLIMITED};
 use serde::Deserialize;
@@ -18,7 +18,6 @@ use crate::request::body::{IncomingBody, parse_json};
 /// A valid policy, compared with the current one.
 pub(super) struct NewPolicy {
     pub(super) current: Arc<Policy>,
-    pub(super) feature_level: u32,
     pub(super) contact: String,
     pub(super) private_names: Vec<Pattern>,
     /// Without the denials that stay as they are.
@@ -61,17 +60,11 @@ fn parse(app: &App, json: &[u8], current: Arc<Policy>) -> Result<NewPolicy, ApiE
     let (rules, private_names) = (parse_rules(&policy)?, parse_private_names(&policy)?);
     validate_policy(&policy.contact, &private_names, &rules)?;
 
-    let feature_level = app.cluster.feature_level()?;
-    let removed_denials = if policy.keeps_denials {
-        Feature::MANY_DENIALS.check(feature_level)?;
-        Vec::new()
-    } else {
-        current.denials_missing_in(&rules)?
-    };
+    let removed_denials =
+        if policy.keeps_denials { Vec::new() } else { current.denials_missing_in(&rules)? };
     Ok(NewPolicy {
         rules: current.without_known_denials(rules)?,
         current,
-        feature_level,
         contact: policy.contact,
         private_names,
         removed_denials,

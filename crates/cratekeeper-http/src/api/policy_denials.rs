@@ -10,8 +10,7 @@ use cratekeeper_api::{self as api, ChangedDenials, DenialChange};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::limits::DENIALS_PER_COMMAND_MAX;
 use cratekeeper_domain::{
-    Event, Feature, Format, Pattern, PolicyCommand, PolicyEvent, Rule, Visibility, shown,
-    validate_policy,
+    Event, Format, Pattern, PolicyCommand, PolicyEvent, Rule, Visibility, shown, validate_policy,
 };
 use cratekeeper_services::app::{App, UNLIMITED};
 use cratekeeper_services::listings::cached_packages;
@@ -57,7 +56,6 @@ pub(crate) async fn change(
     body: IncomingBody,
 ) -> Result<Json<ChangedDenials>, ApiError> {
     let change: DenialChange = parse_json(&body.read_up_to(DENIALS_BODY_BYTES_MAX).await?)?;
-    Feature::MANY_DENIALS.check(app.cluster.feature_level()?)?;
     validate(&change)?;
 
     let (visibility, dry_run) = (visibility_for(&app, Some(&caller)), change.dry_run);

@@ -45,7 +45,7 @@ pub(crate) async fn replay(
     let new = read_policy(&app, body, None).await?;
     let current = new.current;
     let proposed = current.proposed(new.private_names, new.rules, &new.removed_denials);
-    proposed.check_size(new.feature_level)?;
+    proposed.check_size()?;
     let since = parameter(uri.query(), "since");
     let since_ms = since.map(|it| past::parse_since(&it, app.cluster.time_ms())).transpose()?;
     let replayed = read_blocking(&app, move |app| {

@@ -4,7 +4,7 @@ use cratekeeper_api::{MirroredFile, MirroredVersion, RefusedPart};
 use cratekeeper_domain::{Format, PolicyVerdict, PublicId, Timestamp};
 use cratekeeper_formats::public::ListedFile;
 use cratekeeper_mirror::public::PublicMirror;
-use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
+use cratekeeper_mirror::public::owner::is_public;
 use cratekeeper_mirror::public::verdicts::{ExplainedVerdict, PublicVerdicts, Releases};
 use cratekeeper_services::app::App;
 
@@ -22,7 +22,6 @@ pub(super) async fn explain(
 ) -> Result<MirroredVersion, ApiError> {
     app.mirrors.osv.ready(mirror.upstream.format()).await?;
     let id = mirror.typed_id(&path.name).ok_or_else(not_recorded)?;
-    must_be_enabled(&app.cluster, &id)?;
     let is_shown = visibility_for(app, caller).shows_public(id.package());
     if !is_shown || !is_public(&app.cluster, id.package())? {
         return Err(not_recorded());

@@ -8,9 +8,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, Retention, RetentionDryRun, RetentionNotice, RetentionRun};
-use cratekeeper_domain::{
-    Day, Feature, Format, Pattern, RetentionRules, StorageCommand, Timestamp, VersionSelection,
-};
+use cratekeeper_domain::{Day, Pattern, RetentionRules, StorageCommand, Timestamp};
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention;
 use http::Uri;
@@ -46,11 +44,10 @@ pub(crate) async fn show(
         // Only a forecast finds unreadable dependencies, or that they are repaired.
         retention::forecast(&app).await;
     }
-    let delays =
-        retention::obstacles(&app).await?.into_iter().map(|obstacle| match obstacle.until {
-            Some(day) => format!("{} This ends on {}.", obstacle.reason, Day(day)),
-            None => obstacle.reason,
-        });
+    let delays = retention::obstacles(&app).into_iter().map(|obstacle| match obstacle.until {
+        Some(day) => format!("{} This ends on {}.", obstacle.reason, Day(day)),
+        None => obstacle.reason,
+    });
 
     Ok(Json(Retention {
         rules: storage.rules().into(),
@@ -83,14 +80,6 @@ pub(crate) async fn apply(
 ) -> Result<Json<RetentionNotice>, ApiError> {
     let rules = read_rules(body).await?;
     catch_up(&app).await?;
-
-    // After a rollback, release 0.5.0 could neither show nor apply such a rule.
-    let mut for_all = rules.rules.iter().filter(|rule| rule.versions == VersionSelection::All);
-    if for_all.any(|rule| rule.packages.iter().all(|it| it.format() == Format::Image))
-        && let Err(refusal) = Feature::SCHEDULED_DELETIONS.check(app.cluster.feature_level()?)
-    {
-        return Err(ApiError::invalid(format!("cannot apply `versions` to images yet: {refusal}")));
-    }
 
     let notice = notice::about(&app, &rules).await?;
     caller.execute(StorageCommand::ApplyRules { rules }).await?;

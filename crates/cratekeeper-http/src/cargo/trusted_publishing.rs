@@ -8,9 +8,7 @@ use axum::extract::{FromRequestParts, Request, State};
 use axum::response::Response;
 use cratekeeper_api::{ExchangedToken, IdentityToken};
 use cratekeeper_base::random_bytes;
-use cratekeeper_domain::{
-    Credential, Feature, Rejection, SessionCommand, SessionId, Timestamp, TokenText,
-};
+use cratekeeper_domain::{Credential, Rejection, SessionCommand, SessionId, Timestamp, TokenText};
 use cratekeeper_identity::{VerifiedToken, exchanged};
 use cratekeeper_services::app::App;
 
@@ -44,14 +42,13 @@ pub(crate) async fn exchange(
 ) -> Result<Json<ExchangedToken>, ApiError> {
     let sent: IdentityToken = body.json().await?;
     let job = exchangeable(&app, &sent.jwt).await?;
-    let level = app.cluster.feature_level()?;
     let (token, expires_at_ms) = match job.expires_after_exchange_s {
         // Most jobs only read, so nodes store nothing about this token.
-        Some(expires_at_s) if level >= Feature::EXCHANGED_TOKENS.level => {
+        Some(expires_at_s) => {
             pin_ids(&app, &job).await?;
             (exchanged(&sent.jwt), expires_at_s * 1000)
         }
-        _ => {
+        None => {
             let (secret, expires_at_ms) = token_with_session(&app, &job).await?;
             (secret.as_str().to_owned(), expires_at_ms)
         }

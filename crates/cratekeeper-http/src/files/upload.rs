@@ -107,7 +107,6 @@ pub(super) async fn admit_upload(
     expected: Upload,
 ) -> Result<Option<FullQuota>, ApiError> {
     let caller = request.caller()?;
-    id.check_level(request.app.cluster.feature_level()?)?;
     let change = PackageChange::Publish { upload: Box::new(expected), tag: None };
     match caller.dry_run(change.of(id.clone())).await {
         Ok(Some(_)) => used_up(&request.app, id).await,
@@ -256,7 +255,6 @@ pub(crate) async fn publish(
     })
     .await?;
     let id = validated.package.clone();
-    id.check_level(request.app.cluster.feature_level()?)?;
     // For npm, this has happened before the file was received.
     if id.format() != Format::Npm {
         must_leave_public_scope(&request.app, caller, &id).await?;

@@ -3,9 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use cratekeeper_domain::{
-    ContentDigest, Feature, ImageChange, ImageName, Rejection, Scope, Visibility,
-};
+use cratekeeper_domain::{ContentDigest, ImageChange, ImageName, Rejection, Scope, Visibility};
 use cratekeeper_services::app::{App, ReadAccess};
 use cratekeeper_store::new_object_id;
 use http::request::Parts;
@@ -55,14 +53,13 @@ impl ImageRequest {
     /// Returns the caller if it may push to this image, so that others do not send anything in vain. The leader checks each change again.
     pub(super) async fn pusher(&mut self) -> Result<Caller, ApiError> {
         let caller = self.caller().await?;
-        may_push(&self.app, &caller, &self.image).await?;
+        may_push(&caller, &self.image).await?;
         Ok(caller)
     }
 }
 
 /// Fails unless the caller may push to this image.
-pub async fn may_push(app: &App, caller: &Caller, image: &ImageName) -> Result<(), ApiError> {
-    Feature::IMAGES.check(app.cluster.feature_level()?)?;
+pub async fn may_push(caller: &Caller, image: &ImageName) -> Result<(), ApiError> {
     let any_blob = ImageChange::AddBlob {
         digest: ContentDigest::Sha256([0; 32]),
         bytes: 0,

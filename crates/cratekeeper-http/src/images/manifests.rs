@@ -60,8 +60,7 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
         count_download(app, caller, &image.id(), &digest);
     } else if is_download && is_counted(app, caller) {
         // containerd sends only `HEAD` if it has the image. But clients also send it for a tag that they are about to move.
-        let by_job = caller.is_some_and(Caller::is_job);
-        app.downloads.note_check(&app.cluster, &image.id(), &digest, by_job);
+        app.downloads.note_use(&image.id(), &digest);
     }
     // After counting, so that `package prune` keeps a blocked image that machines still ask for.
     if let Some(block) = app.cluster.image_block(image, &known.manifest.digest)? {
@@ -209,8 +208,7 @@ pub(super) async fn push(
     let change = push_of(&manifest, &tags).of(request.image.clone());
     if caller.execute(change).await?.events.is_empty() {
         // Nothing else shows this use, so it also counts for ignored accounts.
-        let id = request.image.id();
-        app.downloads.note_check(&app.cluster, &id, &digest.to_string(), caller.is_job());
+        app.downloads.note_use(&request.image.id(), &digest.to_string());
     }
     let mut response = created(&format!("/v2/{}/manifests/{digest}", request.image))?;
     let headers = response.headers_mut();

@@ -1,14 +1,11 @@
 //! Finds mirrors, the index files of their crates, and their tarballs. Asks the upstream if that is necessary.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{DownloadRules, ReadError, UpstreamFile};
-use cratekeeper_domain::{
-    Feature, Format, PolicyVerdict, Timestamp, UpstreamCrateId, Version, Visibility,
-};
+use cratekeeper_domain::{Format, PolicyVerdict, Timestamp, UpstreamCrateId, Version, Visibility};
 use cratekeeper_mirror::{
     FRESH_FOR, FailureKind, Mirror, MirrorFailure, MirroredTarball, Origin, UPDATE_FRESH_FOR,
     is_private, is_reserved, is_withheld,
@@ -43,9 +40,6 @@ pub async fn mirror<'a>(
         return Err(ApiError::forbidden(
             "this token can only read some packages, so it cannot use mirrors; create one without `--package`, or with `--package '*'`",
         ));
-    }
-    if !app.mirrors.are_supported.load(Ordering::Relaxed) {
-        check_level(app)?;
     }
     app.mirrors.osv.loaded(Format::Crate).await?;
     must_know_what_is_stored(app, mirror.is_offline()).await?;
@@ -109,18 +103,6 @@ async fn check_earlier_use(
 
 fn needs_earlier_use(app: &App, krate: &UpstreamCrateId) -> Result<bool, ReadError> {
     Ok(app.mirrors.osv.is_awaited(Format::Crate) || is_reserved(&app.cluster, krate)?)
-}
-
-/// Fails until all nodes support mirrors.
-fn check_level(app: &App) -> Result<(), ApiError> {
-    let level = app.cluster.feature_level()?;
-    // The level is 0 until this node knows its cluster.
-    if level > 0 {
-        let allowed = Feature::MIRRORS.check(level);
-        allowed.map_err(|rejection| ApiError::unavailable(rejection.sentence))?;
-        app.mirrors.are_supported.store(true, Ordering::Relaxed);
-    }
-    Ok(())
 }
 
 /// Returns the index file of a crate. `known_position` is that of the client's copy. The client looks for something newer if

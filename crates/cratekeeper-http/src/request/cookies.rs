@@ -70,7 +70,7 @@ pub async fn admit_to_docs(
 ) -> Result<(), ApiError> {
     let secret = SESSION.read(request, &app.settings.public_url);
     let hash = TokenText::parse(secret.unwrap_or_default())?.hash();
-    let value = DocsCookie::issue(app, &hash).await?;
+    let value = DocsCookie::issue(app, &hash).await;
     set_docs_reader(response, &app.settings, &value, seconds)
 }
 

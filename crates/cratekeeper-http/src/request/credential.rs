@@ -5,8 +5,7 @@ use std::sync::{Arc, LazyLock};
 use cratekeeper_base::{Handles, SizedCache};
 use cratekeeper_cluster::{PresentedCredential, ReadError};
 use cratekeeper_domain::{
-    Access, CanonicalName, Credential, Feature, Grant, Rejection, Scope, TokenHash, TokenText,
-    Visibility,
+    Access, CanonicalName, Credential, Grant, Rejection, Scope, TokenHash, TokenText, Visibility,
 };
 use cratekeeper_identity::{Fingerprint, VerifiedToken, is_identity_token};
 use cratekeeper_services::app::App;
@@ -202,11 +201,6 @@ pub(crate) async fn find_job(
 
 /// Returns the account as which a job may act.
 fn trusted(app: &App, job: &VerifiedToken) -> Result<PresentedCredential, ApiError> {
-    // Older nodes would refuse it, so only some requests of the job would succeed.
-    if job.is_exchanged && app.cluster.feature_level()? < Feature::EXCHANGED_TOKENS.level {
-        let sentence = "this registry does not accept this form of an OIDC token yet; exchange the OIDC token again";
-        return Err(Rejection::unauthenticated(sentence).into());
-    }
     let mut presented = app.cluster.job::<ApiError>(&TokenHash(job.hash), || {
         let access = app.cluster.access();
         let trust = access.trust_for(&job.issuer, &job.claims)?;

@@ -2,7 +2,7 @@
 //! worthless for everything else. Events contain the same hash, so the proof shows that a node has issued the cookie.
 
 use cratekeeper_cluster::{PresentedCredential, ReadError};
-use cratekeeper_domain::{Feature, TokenHash};
+use cratekeeper_domain::TokenHash;
 use cratekeeper_services::app::App;
 use hex::FromHex;
 use tokio::time::Instant;
@@ -17,16 +17,11 @@ pub(super) struct DocsCookie {
 
 impl DocsCookie {
     /// Returns the text of the cookie for a visitor who has sent the secret with this hash.
-    pub(super) async fn issue(app: &App, hash: &TokenHash) -> Result<String, ReadError> {
-        // Fetches the leader's key and feature level. Without a quorum, the last known ones are still the best choice.
+    pub(super) async fn issue(app: &App, hash: &TokenHash) -> String {
+        // Fetches the leader's key. Without a quorum, the last known one is still the best choice.
         let _no_quorum = app.cluster.barrier(Instant::now() + TOKEN_CONFIRMATION_TIME_MAX).await;
 
-        let digits = hex::encode(hash.0);
-        if !needs_proof(app)? {
-            // Older nodes cannot parse a proof.
-            return Ok(digits);
-        }
-        Ok(format!("{digits}.{}", hex::encode(app.cluster.cookie_proof(hash))))
+        format!("{}.{}", hex::encode(hash.0), hex::encode(app.cluster.cookie_proof(hash)))
     }
 
     pub(super) fn parse(text: &str) -> Option<DocsCookie> {
@@ -39,13 +34,9 @@ impl DocsCookie {
     pub(super) fn verify(&self, app: &App) -> Result<Option<PresentedCredential>, ReadError> {
         let is_proven =
             self.proof.is_some_and(|proof| app.cluster.is_cookie_proof(&self.hash, &proof));
-        if !is_proven && needs_proof(app)? {
+        if !is_proven {
             return Ok(None);
         }
         app.cluster.token(&self.hash)
     }
-}
-
-fn needs_proof(app: &App) -> Result<bool, ReadError> {
-    Ok(Feature::DOCS_PROOF.level <= app.cluster.feature_level()?)
 }

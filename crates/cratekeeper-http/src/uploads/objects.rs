@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use cratekeeper_cluster::DryRunEvents;
 use cratekeeper_domain::{
-    Checksum, Command, CrateCommand, CrateEvent, Event, Feature, ObjectId, PackageCommand,
-    PackageEvent, PackagePart, SbomChange, SbomCommand, StreamId, Upload,
+    Checksum, Command, CrateCommand, CrateEvent, Event, ObjectId, PackageCommand, PackageEvent,
+    PackagePart, SbomChange, SbomCommand, StreamId, Upload,
 };
 use cratekeeper_services::app::App;
 use cratekeeper_store::spool::{NotWritten, SpooledFile};
@@ -27,7 +27,7 @@ pub struct Publication {
     pub command: Command,
     /// Files that the sweep deletes when nothing names them anymore.
     pub deletable: Vec<SpooledFile>,
-    /// Files that are stored under their checksum at every feature level.
+    /// Files that are stored under their checksum, and never deleted.
     pub permanent: Vec<SpooledFile>,
 }
 
@@ -71,11 +71,7 @@ async fn publish(
     caller: &Caller,
     publication: Publication,
 ) -> Result<(), ApiError> {
-    let Publication { mut command, mut deletable, mut permanent } = publication;
-    // If the level rises after this, the leader still accepts files by checksum.
-    if app.cluster.feature_level()? < Feature::FILE_OBJECTS.level {
-        permanent.append(&mut deletable);
-    }
+    let Publication { mut command, mut deletable, permanent } = publication;
     // Check first whether the leader would reject this, so that no unused file is stored.
     let predicted = caller.dry_run(command.clone()).await?;
     admit_events(app, caller, &predicted).await?;

@@ -100,7 +100,7 @@ impl PublicMirror {
             // The registry that has exported the file has decided.
             return Ok(Box::pin(self.changing.last(id.name())).await?.is_none());
         }
-        Ok(!(self.changing.allows_objects)() || self.upstream.becomes_fixed(id.name()))
+        Ok(self.upstream.becomes_fixed(id.name()))
     }
 
     /// Returns whether a changing file is in use.

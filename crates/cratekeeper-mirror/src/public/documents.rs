@@ -38,7 +38,6 @@ use records::Records;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::owner::must_be_enabled;
 use super::probes::Prober;
 use crate::checks::{FRESH_FOR, MISSING_FOR, Silence, UPDATE_FRESH_FOR};
 use crate::failure::{FailureKind, MirrorFailure};
@@ -220,7 +219,6 @@ impl Documents {
     /// Returns the failure that a package would get if the upstream did not have it, also while the upstream is down. Does not send the name.
     pub async fn pretend_missing(&self, id: &PublicId, need: Need<'_>) -> MirrorFailure {
         let asking = async {
-            must_be_enabled(&self.0.checker.cluster, id)?;
             let known = self.0.checker.records.get(id).await?;
             let has_absences = list_path(id).is_some() && !self.0.checker.upstream.is_offline();
             match need {

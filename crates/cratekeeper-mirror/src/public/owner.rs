@@ -132,7 +132,7 @@ fn is_left_to_public(
 pub fn must_be_public(cluster: &Cluster, id: &PublicId) -> Result<(), MirrorFailure> {
     let deciding = deciding_id(cluster, id.name(), id.package());
     match deciding.and_then(|it| is_public(cluster, &it)) {
-        Ok(true) => must_be_enabled(cluster, id),
+        Ok(true) => Ok(()),
         Ok(false) => Err(MirrorFailure::missing(id.name(), id.upstream())),
         Err(error) => Err(unread(id, &error)),
     }
@@ -151,13 +151,6 @@ pub(crate) async fn confirm_public(cluster: &Cluster, id: &PublicId) -> Result<(
 pub async fn pass_barrier(cluster: &Cluster, id: &PublicId) -> Result<(), MirrorFailure> {
     let passed = cluster.barrier(Instant::now() + BARRIER_TIMEOUT).await;
     passed.map_err(|_| MirrorFailure::here(&NO_MAJORITY, id.name(), id.upstream()))
-}
-
-/// Fails until all nodes support public packages.
-pub fn must_be_enabled(cluster: &Cluster, id: &PublicId) -> Result<(), MirrorFailure> {
-    let level = cluster.feature_level().map_err(|it| unread(id, &it))?;
-    let supported = id.check_level(level);
-    supported.map_err(|it| MirrorFailure::disabled(&it.sentence, id.name(), id.upstream()))
 }
 
 pub(super) fn unread(id: &PublicId, error: &ReadError) -> MirrorFailure {

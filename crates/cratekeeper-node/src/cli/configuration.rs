@@ -18,8 +18,8 @@ use super::{ConfigurationArguments, Output, print};
 use crate::config::{
     ConfigFile, InvalidConfiguration, LastSources, MirrorArguments, MirrorContext, Settings,
     Sources, StartSettings, TarballSettings, commented, environment, for_one_machine,
-    ignored_settings, json, load, low_level_warning, path_warning, relative_store, toml_text,
-    validate, with_ca_from_environment,
+    ignored_settings, json, load, path_warning, relative_store, toml_text, validate,
+    with_ca_from_environment,
 };
 use crate::serve::open_store;
 
@@ -177,7 +177,6 @@ pub(super) fn start_warnings(config: &ConfigFile, settings: &Settings) -> Vec<St
     let mut warnings = ignored_settings(environment());
     warnings.extend(relative_store(config));
     warnings.extend(proxy_warning());
-    warnings.extend(low_level_warning(config));
     warnings.extend(path_warning(&settings.http.public_url));
     warnings
 }

@@ -84,7 +84,6 @@ const WEBHOOKS: &str = "where webhooks are configured";
 const LIMIT: &str = "where requests are limited";
 const MIRROR: &str = "where other registries are mirrored";
 const IMAGES: &str = "where container images are enabled";
-const OBJECTS: &str = "from feature level 8 on";
 const PACKAGES: &str = "where `packages.formats` enables some";
 const PROVIDER: &str = "where people sign in with a provider";
 const ISSUERS: &str = "where issuers of OIDC tokens are configured";
@@ -586,14 +585,12 @@ const TARBALLS: &[Metric] = &[
         "cratekeeper_image_deleted_objects_total",
         &[],
         "Objects that this node has deleted from the store, because no image, file package or documentation needs them.",
-    )
-    .only(OBJECTS),
+    ),
     gauge(
         "cratekeeper_image_last_sweep_timestamp_seconds",
         &[],
         "Time of the last successful garbage collection, which deletes unused objects of all formats, in seconds since 1970. 0 on nodes that have not been the leader since their start.",
-    )
-    .only(OBJECTS),
+    ),
     counter(
         "cratekeeper_retention_releases_total",
         &["outcome"],

@@ -7,7 +7,7 @@ use std::time::Duration;
 use cratekeeper_base::{now_ms, with_causes};
 use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn, ReadError};
 use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
-use cratekeeper_domain::{Actor, AuditCommand, Command, Feature, FindingsReport, PublicCommand};
+use cratekeeper_domain::{Actor, AuditCommand, Command, FindingsReport, PublicCommand};
 use cratekeeper_mirror::refused_by_osv;
 use cratekeeper_services::app::{App, UNLIMITED};
 use futures::future::BoxFuture;
@@ -56,9 +56,8 @@ fn unreported(app: &App) -> Result<Vec<Command>, ReadError> {
     }
 
     let known = app.cluster.reported_findings()?;
-    let may_report = app.cluster.feature_level()? >= Feature::OSV_REFUSALS.level;
     let mut new = refused_by_osv(&app.cluster)?;
-    new.retain(|key| may_report && !known.advisories.contains(key));
+    new.retain(|key| !known.advisories.contains(key));
     for some in new.chunks(PUBLIC_REPORTS_PER_COMMAND_MAX) {
         let report = FindingsReport { advisories: some.to_vec(), ..FindingsReport::default() };
         commands.push(AuditCommand::ReportFindings(Box::new(report)).into());

@@ -1,7 +1,7 @@
 //! The claim of blob storage that `restore --packages-only` refills.
 //!
 //! Nodes exit at the claim of another history. A backup cannot show whether its cluster was restored later, and `--server` may name a restored copy.
-//! So the claim is provisional, and a leader that uses the store completes it. Until then, it looks like a founder's claim, which older releases accept.
+//! So the claim is provisional, and a leader that uses the store completes it. Until then, it looks like a founder's claim.
 
 use anyhow::ensure;
 use cratekeeper_backup::Archive;

@@ -6,7 +6,6 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use cratekeeper_backup::EventSaver;
 use cratekeeper_cluster::{Cluster, HistoryHead, LeaderTask, LeaderTurn};
-use cratekeeper_domain::Feature;
 use cratekeeper_services::app::App;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout};
@@ -81,17 +80,6 @@ impl EventSaving {
         self.failing_since.map_or(Duration::ZERO, |since| since.elapsed().max(age))
     }
 
-    /// Counts the wait as lag, but not as a failure, because it is part of an upgrade.
-    fn note_low_level(&mut self) {
-        if self.failing_since.is_none() {
-            self.failing_since = Some(Instant::now());
-            tracing::warn!(
-                "cannot save events in the blob storage below feature level {}. Upgrade all nodes, and remove `cluster.feature_level_max`",
-                Feature::DOCS_PROOF.level
-            );
-        }
-    }
-
     async fn must_own_store(&self, head: &HistoryHead) -> anyhow::Result<()> {
         let store = &self.app.store;
         let owner = current_owner(store)
@@ -127,10 +115,6 @@ impl LeaderTask for EventSaving {
             if turn.is_first {
                 *self = EventSaving::new(Arc::clone(&self.app));
             }
-            if !may_save(&self.app.cluster) {
-                self.note_low_level();
-                return Duration::ZERO;
-            }
 
             let sequence = *self.app.cluster.sequence().borrow();
             let unchanged = self.saved.filter(|(saved, _)| *saved == sequence);
@@ -153,10 +137,6 @@ impl LeaderTask for EventSaving {
 
 /// Saves the last events before this node stops. Followers do it, too, because there may be no leader when all nodes stop together.
 pub(super) async fn save_last_events(app: Arc<App>) {
-    if !may_save(&app.cluster) {
-        return;
-    }
-
     let mut task = EventSaving::new(app);
     let saving = Box::pin(async {
         // The first attempt fails if another node saves at the same time.
@@ -170,9 +150,4 @@ pub(super) async fn save_last_events(app: Arc<App>) {
     {
         tracing::warn!(error = %format!("{error:#}"), "cannot save the last events in the blob storage");
     }
-}
-
-/// Below this level, readers of the events could forge cookies for documentation.
-fn may_save(cluster: &Cluster) -> bool {
-    cluster.feature_level().is_ok_and(|level| Feature::DOCS_PROOF.level <= level)
 }

@@ -9,7 +9,6 @@ use anyhow::{Context, ensure};
 use cratekeeper_api::{CheckedTarballs, MissingTarball};
 use cratekeeper_backup::check_events;
 use cratekeeper_cluster::{Cluster, HistoryHead};
-use cratekeeper_domain::Feature;
 use cratekeeper_domain::words::counted;
 use cratekeeper_store::{Store, StoreProblemKind};
 use serde::{Deserialize, Serialize};
@@ -111,10 +110,6 @@ async fn watch_claim(cluster: &Cluster, store: &Store, was_replaced: &AtomicBool
 
 async fn watch_writes(cluster: &Cluster, store: &Store) {
     for tick in 1_u64.. {
-        let level = cluster.feature_level();
-        if level.is_ok_and(|level| level >= Feature::FLAT_TARBALLS.level) {
-            store.store_flat();
-        }
         sleep(WRITE_INTERVAL).await;
 
         let is_due = store.is_directory() && tick.is_multiple_of(DIRECTORY_EVERY_TICKS);

@@ -24,10 +24,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn, Timer};
-use cratekeeper_domain::Feature;
 use cratekeeper_services::app::App;
 use futures::future::BoxFuture;
-use tokio::time::sleep;
 
 /// How often a node checks whether a sweep can begin.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -35,10 +33,6 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Never returns.
 pub(super) async fn keep_sweeping(app: Arc<App>) {
     let (cluster, has_images) = (&app.cluster, app.settings.images.is_some());
-    // With a lower level, there are no objects, and an alert would complain that nothing is swept.
-    while !cluster.feature_level().is_ok_and(|level| level >= Feature::IMAGES.level) {
-        sleep(CHECK_INTERVAL).await;
-    }
     // Create these now, so that alerts and dashboards can use them before the first deletion and the first sweep.
     metrics::counter!("cratekeeper_image_deleted_objects_total").increment(0);
     step::report(0);

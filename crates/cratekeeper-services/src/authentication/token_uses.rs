@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::{Day, Feature, Timestamp, TokenId, TokenUses};
+use cratekeeper_domain::{Day, Timestamp, TokenId, TokenUses};
 use cratekeeper_store::{RecordStore, RecordStoreError, Stamp};
 use parking_lot::RwLock;
 use tokio::sync::Notify;
@@ -105,19 +105,10 @@ impl TokenUseLog {
         Ok((uses.unwrap_or_default(), Some(record.stamp)))
     }
 
-    /// Never returns.
+    /// Never returns. Reads the record again after each write, because some stores let concurrent writes overwrite each other.
     pub async fn keep_sharing(&self, cluster: &Cluster) {
-        let upgrade = async {
-            while !cluster.feature_level().is_ok_and(|it| it >= Feature::TOKEN_USES.level) {
-                sleep(PAUSE).await;
-            }
-            self.changed.notify_one();
-        };
-        tokio::join!(upgrade, self.share_changes(cluster));
-    }
-
-    /// Reads the record again after each write, because some stores let concurrent writes overwrite each other.
-    async fn share_changes(&self, cluster: &Cluster) {
+        // The node may have started with saved uses.
+        self.changed.notify_one();
         loop {
             self.changed.notified().await;
             match self.share(cluster).await {
@@ -146,8 +137,7 @@ impl TokenUseLog {
         if self.is_enabled {
             uses.merge(&own);
         }
-        let is_complete = self.is_enabled && cluster.feature_level()? >= Feature::TOKEN_USES.level;
-        uses.since = is_complete.then(|| stored.since.unwrap_or(now));
+        uses.since = self.is_enabled.then(|| stored.since.unwrap_or(now));
         uses.forget_old(now);
         if uses == stored {
             self.own.write().retain(|token, day| *day >= now.day() || own.get(token) != Some(day));

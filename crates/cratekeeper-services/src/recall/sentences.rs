@@ -116,7 +116,7 @@ impl From<Warning> for RecallWarning {
             Warning::Guesses(ids) => ("only_lists", format!("SBOMs of {} have guessed names, such as the groups of JARs, so a recall can miss these entries. `cratekeeper audit` names them.", some_of(&ids))),
             Warning::OnlyLists => ("only_lists", "Releases without an SBOM can also be affected, and so can everything that `cratekeeper audit` reports as not checked.".into()),
             Warning::Advisories(gap) => ("no_advisories", gap.to_string()),
-            Warning::NoAliases => ("no_advisories", "Most recorded advisories about crates have no CVE or GHSA IDs, so ask for the RustSec ID, too. From feature level 24, they get these IDs from `policy.advisories`, or from a full bundle.".into()),
+            Warning::NoAliases => ("no_advisories", "Most recorded advisories about crates have no CVE or GHSA IDs, so ask for the RustSec ID, too. They get these IDs from `policy.advisories`, or from a full bundle.".into()),
             Warning::TooManyVersions => ("too_many", "These advisories affect too many versions for one answer, so some are left out. Ask about fewer advisories.".into()),
         };
         RecallWarning { kind: kind.to_owned(), text }

@@ -1,10 +1,9 @@
 //! Files by checksum in a directory, as `ab/<checksum>.crate`. Each is written to a temporary file, synced and renamed, so a file with its final
-//! name is always complete and durable. Older releases write `ab/cd/<checksum>.crate`, which needs a new directory for almost every file.
+//! name is always complete and durable. Files that older releases have written as `ab/cd/<checksum>.crate` stay there.
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 
 use cratekeeper_domain::Checksum;
 use cratekeeper_faults::point;
@@ -64,11 +63,6 @@ impl Disk {
         .await
     }
 
-    /// From now on, writes new tarballs to `ab` instead of `ab/cd`. Nodes of older releases do not find them there.
-    pub(crate) fn store_flat(&self) {
-        self.flat.store(true, Ordering::Release);
-    }
-
     /// Returns the path of a tarball in `ab`, or else in `ab/cd`.
     fn tarball_path(&self, checksum: &Checksum, is_flat: bool) -> PathBuf {
         let name = checksum.to_string();
@@ -85,7 +79,7 @@ impl Disk {
         }
     }
 
-    /// Nodes that store the same tarball at the same time can use both places. If one of them cannot be read, the other one is used.
+    /// Older releases may have stored a tarball in both places. If one of them cannot be read, the other one is used.
     fn find(&self, checksum: &Checksum) -> StoreResult<Option<(File, PathBuf)>> {
         let mut failed = None;
         for place in [true, false].map(|is_flat| self.tarball_path(checksum, is_flat)) {
@@ -120,7 +114,7 @@ impl Disk {
             tracing::warn!(%checksum, "replacing a corrupt tarball on the disk");
             place
         } else {
-            self.tarball_path(checksum, self.flat.load(Ordering::Acquire))
+            self.tarball_path(checksum, true)
         };
         let directory = parent(&place);
         self.create_directory(directory)?;

@@ -8,7 +8,7 @@ use cratekeeper_api::{Acknowledgment, StoredDocs as Stored};
 use cratekeeper_cluster::DryRunEvents;
 use cratekeeper_domain::limits::DOCS_BYTES_MAX;
 use cratekeeper_domain::{
-    Checksum, CrateCommand, CrateName, Feature, Rejection, StoredArchive, StoredDocs, Version,
+    Checksum, CrateCommand, CrateName, Rejection, StoredArchive, StoredDocs, Version,
 };
 use cratekeeper_formats::docs::pack;
 use cratekeeper_http::cargo::documentation::{must_be_shown, page};
@@ -33,7 +33,7 @@ static PACKING: Semaphore = Semaphore::const_new(DOCS_PACKED_MAX);
 #[derive(utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct StoreQuery {
-    /// Fail instead of replacing documentation or undoing its removal. Below feature level 24, a concurrent upload can still be replaced.
+    /// Fail instead of replacing documentation or undoing its removal.
     #[param(required = false)]
     keep_existing: bool,
 }
@@ -91,16 +91,7 @@ pub(crate) async fn store(
     let (file, space) = receive(&app, &caller, &space, incoming).await?;
     let packed = packed(file, krate.clone(), space).await?;
 
-    // Until every leader can check this, only this node does.
-    let leader_checks = app.cluster.feature_level()? >= Feature::KEPT_DOCS.level;
-    if query.keep_existing
-        && !leader_checks
-        && app.cluster.docs(&krate.canonical(), &parsed)?.is_some()
-    {
-        return Err(StoredDocs::conflict().into());
-    }
-
-    let keep_existing = query.keep_existing && leader_checks;
+    let keep_existing = query.keep_existing;
     let docs = page(&krate, &version, &packed.docs.library);
     let command =
         CrateCommand::StoreDocs { krate, version: parsed, docs: packed.docs, keep_existing };

@@ -34,7 +34,7 @@ pub(super) async fn restore(
     tag: &Tag,
 ) -> Result<(), ApiError> {
     // Others must not make this node read the history or write to the store.
-    may_push(app, caller, image).await?;
+    may_push(caller, image).await?;
     // Someone may have pushed other content since, through another node.
     catch_up(app).await?;
     let digest = last_content(app, image, tag)?;

@@ -8,7 +8,7 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::crates::visible;
 use cratekeeper_http::request::lookup::public_packages::seems_public;
 use cratekeeper_mirror::public::PublicMirror;
-use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
+use cratekeeper_mirror::public::owner::is_public;
 use cratekeeper_pages::{
     CachedRow, ListedPackage, PackageList, PackageOrigin, UpstreamMatches, Usability,
     mirrors_address,
@@ -167,7 +167,6 @@ fn list(
     let (cluster, package) = (&app.cluster, id.package());
     // Strangers publish malware under the private names of others.
     let is_offered = visibility.shows_public(package)
-        && must_be_enabled(cluster, id).is_ok()
         && (is_public(cluster, package)? || seems_public(app, visibility, package)?);
     if !is_offered {
         return Ok(None);

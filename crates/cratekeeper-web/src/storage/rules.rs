@@ -25,7 +25,7 @@ pub(super) async fn overview(visit: &Visit) -> Result<RetentionOverview, ApiErro
         overview.rules.clone_from(&storage.rules().rules);
         overview.ignored_accounts.clone_from(&storage.rules().ignore_downloads_by);
         overview.last_run = storage.last_run.as_ref().map(|run| run.summary.clone());
-        overview.has_obstacles = !obstacles(&visit.app).await?.is_empty();
+        overview.has_obstacles = !obstacles(&visit.app).is_empty();
     } else {
         overview.rules = visit.read(|app, visibility| Ok(visible_rules(app, visibility)?)).await?;
     }

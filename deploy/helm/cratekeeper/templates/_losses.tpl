@@ -2,7 +2,7 @@
 {{- define "cratekeeper.losses" -}}
 {{- $config := include "cratekeeper.stableConfig" . | fromJson -}}
 {{- $backup := default dict $config.backup -}}
-{{- $savesEvents := and (ne (toString $backup.events_in_bucket) "false") (ge (int (default 25 $config.cluster.feature_level_max)) 25) -}}
+{{- $savesEvents := ne (toString $backup.events_in_bucket) "false" -}}
 {{- if .Values.backup.cronJob.enabled -}}
 {{- $backup = dict "to" .Values.backup.to "packages" .Values.backup.packages "bucket_packages" .Values.backup.bucketPackages -}}
 {{- end -}}

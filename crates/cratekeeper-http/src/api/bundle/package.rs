@@ -9,7 +9,7 @@ use cratekeeper_domain::limits::PUBLIC_REMOVALS_PER_COMMAND_MAX;
 use cratekeeper_domain::{Checksum, Format, PolicyVerdict, PublicCommand, PublicFile, PublicId};
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::Reload;
-use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
+use cratekeeper_mirror::public::owner::is_public;
 use cratekeeper_mirror::public::verdicts::PublicVerdicts;
 use cratekeeper_services::app::App;
 
@@ -115,7 +115,6 @@ pub(crate) async fn offer(
 ) -> Result<Json<BundleWishes>, ApiError> {
     let (app, mirror, id) = (&request.app, &request.mirror, request.id()?);
     let offer: BundleOffer = parse_json(&body.read_up_to(IMPORT_BYTES_MAX).await?)?;
-    must_be_enabled(&app.cluster, &id)?;
     let mut wishes = BundleWishes::default();
     if !is_public(&app.cluster, id.package())? {
         wishes.private = true;

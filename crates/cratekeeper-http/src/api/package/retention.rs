@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{KeepRequest, KeptRelease, Restoration};
 use cratekeeper_domain::limits::RELEASES_PER_COMMAND_MAX;
-use cratekeeper_domain::{Feature, Format, PackageId, ReleaseChange, Scope, shown};
+use cratekeeper_domain::{Format, PackageId, ReleaseChange, Scope, shown};
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention::{RestorePlan, find_release};
 use futures::future::BoxFuture;
@@ -127,7 +127,7 @@ pub fn keep<'a>(
 }
 
 /// Restores the release with this version, tag or digest, and all that belongs to it. After a failure, another call does the rest.
-pub fn restore<'a>(
+fn restore<'a>(
     app: &'a Arc<App>,
     caller: &'a Caller,
     id: &'a PackageId,
@@ -145,17 +145,12 @@ pub fn restore<'a>(
             caller.execute_another(change.of(id.clone())).await?;
         }
 
-        // The leader checks the rights, and explains why a release cannot come back.
-        let releases = vec![release.clone()];
-        let change = if app.cluster.feature_level()? < Feature::SCHEDULED_DELETIONS.level {
-            ReleaseChange::Restore { releases }
-        } else {
-            if !plan.releases.contains(&release) {
-                plan.releases.push(release.clone());
-            }
-            // Pages announce a deletion days before its mark, so this is a use even without one.
-            ReleaseChange::Unschedule { releases }
-        };
+        if !plan.releases.contains(&release) {
+            plan.releases.push(release.clone());
+        }
+        // The leader checks the rights, and explains why a release cannot come back. Pages announce a deletion days before its mark, so this is
+        // a use even without one.
+        let change = ReleaseChange::Unschedule { releases: vec![release.clone()] };
         caller.execute_another(change.of(id.clone())).await?;
 
         let mut answer = Restoration {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cratekeeper_api::RetentionNotice;
-use cratekeeper_domain::{Day, Feature, RetentionRule, RetentionRules, Storage, VersionSelection};
+use cratekeeper_domain::{Day, RetentionRule, RetentionRules, Storage, VersionSelection};
 use cratekeeper_formats::retention::{first_day_unused, overrules};
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention::{notice_ends, waiting_days};
@@ -53,7 +53,7 @@ pub(super) async fn about(
 
     Ok(RetentionNotice {
         changed: storage.rules() != rules,
-        delays: delays(app, &storage, rules)?,
+        delays: delays(app, &storage, rules),
         warnings,
     })
 }
@@ -96,14 +96,9 @@ async fn without_packages(app: &Arc<App>, rules: &RetentionRules) -> Result<Vec<
 }
 
 /// Returns sentences about when the first releases can go.
-fn delays(app: &App, storage: &Storage, rules: &RetentionRules) -> Result<Vec<String>, ApiError> {
-    if let Err(refusal) = Feature::SCHEDULED_DELETIONS.check(app.cluster.feature_level()?) {
-        return Ok(vec![format!(
-            "An upgraded leader neither marks nor deletes anything yet: {refusal}."
-        )]);
-    }
+fn delays(app: &App, storage: &Storage, rules: &RetentionRules) -> Vec<String> {
     if rules.rules.is_empty() {
-        return Ok(vec!["Releases that were marked for deletion stay.".to_owned()]);
+        return vec!["Releases that were marked for deletion stay.".to_owned()];
     }
 
     let uses = app.downloads.recording(&app.cluster).with_rules(&app.cluster, rules);
@@ -130,5 +125,5 @@ fn delays(app: &App, storage: &Storage, rules: &RetentionRules) -> Result<Vec<St
     sentences.extend(
         uses.unknown.map(|why| format!("Nothing is removed at the moment, because {why}.")),
     );
-    Ok(sentences)
+    sentences
 }

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::{Extension, Request, State};
 use cratekeeper_api::{PackedVersion, PublishResponse};
 use cratekeeper_domain::{
-    Command, Feature, Publish, PublishFrame, Rejection, ValidatedUpload, reject_versions, shown,
+    Command, Publish, PublishFrame, Rejection, ValidatedUpload, reject_versions, shown,
     validate_packed,
 };
 use cratekeeper_faults::point;
@@ -85,7 +85,6 @@ async fn publish_together(
 ) -> Result<Receipt, ApiError> {
     let is_dry_run = is_dry_run(request.uri().query())?;
     let (caller, body) = identify_publisher(app, request).await?;
-    Feature::JOINT_PUBLISHES.check(app.cluster.feature_level()?)?;
 
     // Held until everything is stored, also if the client disconnects.
     let slot = Arc::new(uploads.slot(JOINT_PUBLISH_TIME_MAX).await?);

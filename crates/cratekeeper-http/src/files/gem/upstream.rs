@@ -8,7 +8,7 @@ use cratekeeper_formats::gem::file_name::candidates;
 use cratekeeper_mirror::FailureKind;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::Need;
-use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
+use cratekeeper_mirror::public::owner::is_public;
 use cratekeeper_mirror::public::work::UNPACKING;
 use cratekeeper_services::app::App;
 use http::header::IF_NONE_MATCH;
@@ -30,9 +30,7 @@ pub(super) fn mirror(request: &PackageRequest) -> Result<Option<&Arc<PublicMirro
     let (app, visibility) = (&request.app, request.reader()?);
     // Only a token for all gems covers this name.
     let any = app.mirrors.public_id(Format::Gem, "0-any");
-    let served = any.filter(|(_, id)| {
-        visibility.shows_public(id.package()) && must_be_enabled(&app.cluster, id).is_ok()
-    });
+    let served = any.filter(|(_, id)| visibility.shows_public(id.package()));
     Ok(served.map(|(mirror, _)| mirror))
 }
 

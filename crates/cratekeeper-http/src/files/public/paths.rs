@@ -8,7 +8,6 @@ use axum::routing::get;
 use cratekeeper_domain::format::plain::{date_of_version, file_name, version_of_date};
 use cratekeeper_domain::{FetchedFile, PolicyVerdict, PublicId};
 use cratekeeper_mirror::public::PublicMirror;
-use cratekeeper_mirror::public::owner::must_be_enabled;
 use cratekeeper_mirror::public::verdicts::PublicVerdicts;
 use cratekeeper_services::app::App;
 use http::{Method, StatusCode};
@@ -76,7 +75,6 @@ fn requested(request: &PackageRequest, mirror: &PublicMirror) -> Result<PublicId
     let path = request.uri.path().splitn(4, '/').nth(3).unwrap_or_default();
     let id = PublicId::new(mirror.name.clone(), mirror.upstream.format(), path)?;
     must_show_public(&visibility, &id)?;
-    must_be_enabled(&request.app.cluster, &id)?;
     Ok(id)
 }
 

@@ -1,7 +1,7 @@
 //! Finds the package to which the path of a plain file belongs. Hidden packages do not count, so the choice reveals none.
 
 use cratekeeper_domain::format::plain::OwnPath;
-use cratekeeper_domain::{Feature, PackageFile, PackageId, PackagePart, Visibility};
+use cratekeeper_domain::{PackageFile, PackageId, PackagePart, Visibility};
 use cratekeeper_services::app::App;
 
 use super::{visible, visible_parts};
@@ -41,7 +41,6 @@ pub(crate) fn is_in_folder(
         }
     }
     Ok(usual.has_folders()
-        && Feature::VERSION_FOLDERS.level <= app.cluster.feature_level()?
         && !app.cluster.access().separates(usual, &app.cluster.policy()?.private_names))
 }
 

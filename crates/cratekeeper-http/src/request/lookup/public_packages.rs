@@ -5,9 +5,7 @@ use std::sync::Arc;
 use cratekeeper_domain::{Format, Namespace, PackageId, PublicId, Scope, Visibility};
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::{Need, Reload};
-use cratekeeper_mirror::public::owner::{
-    deciding_id, is_public, is_public_among, must_be_enabled, share_a_path,
-};
+use cratekeeper_mirror::public::owner::{deciding_id, is_public, is_public_among, share_a_path};
 use cratekeeper_services::app::App;
 
 use super::{catch_up, must_know_what_is_stored};
@@ -44,7 +42,6 @@ pub(crate) async fn find_public_for<'a>(
         return Ok(None);
     }
     must_show_public(visibility, &id)?;
-    must_be_enabled(&app.cluster, &id)?;
     if app.mirrors.osv.is_awaited(format) {
         Box::pin(must_be_known(app, mirror, &id)).await?;
     }
@@ -89,7 +86,6 @@ pub fn mirrored_as(
         return Ok(None);
     };
     let is_served = visibility.shows_public(id)
-        && must_be_enabled(&app.cluster, &public).is_ok()
         && (is_public(&app.cluster, id)? || seems_public(app, visibility, id)?);
     Ok(is_served.then_some(public))
 }
@@ -108,8 +104,7 @@ pub(crate) async fn must_leave_public_scope(
     caller: &Caller,
     id: &PackageId,
 ) -> Result<(), ApiError> {
-    let public = app.mirrors.public_id(id.format(), id.name());
-    let is_mirrored = public.is_some_and(|(_, it)| must_be_enabled(&app.cluster, &it).is_ok());
+    let is_mirrored = app.mirrors.public_id(id.format(), id.name()).is_some();
     if !is_mirrored || !is_unclaimed(app, id)? {
         return Ok(());
     }

@@ -1,5 +1,5 @@
 //! The record of a changing file: a line of JSON that names an object, or that the content follows. Small files have the second form, and so
-//! have those in bundles, most in backups, and all below feature level 22.
+//! have those in bundles, most in backups, and all that release 0.5.0 has written.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -44,8 +44,6 @@ pub struct Records {
     upstream: UpstreamName,
     store: Store,
     stored: Arc<StoredBytes>,
-    /// Whether the feature level allows records that name an object.
-    pub(super) allows_objects: Arc<dyn Fn() -> bool + Send + Sync>,
     renewing: Arc<SharedTasks<Checksum, ()>>,
     /// For outages of the store, and for missing files without a record.
     cached: Arc<SizedCache<Checksum, Arc<Record>>>,
@@ -64,13 +62,11 @@ impl Records {
         upstream: &UpstreamName,
         store: &Store,
         stored: &Arc<StoredBytes>,
-        allows_objects: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Records {
         Records {
             upstream: upstream.clone(),
             store: store.clone(),
             stored: Arc::clone(stored),
-            allows_objects: Arc::new(allows_objects),
             renewing: Arc::default(),
             cached: Arc::new(SizedCache::new(memory::CHANGING_FILES)),
         }
@@ -125,7 +121,7 @@ impl Records {
 
     /// Notes that a record is in use, also during an outage, so that cleaning keeps it. Also moves a large content into an object.
     pub(super) fn renew(&self, record: &Record, now_ms: u64) {
-        let must_move = self.needs_object(record.content.len() as u64);
+        let must_move = record.content.len() > HELD_BYTES_MAX;
         // The copy of a deleted file expires, even if clients still ask for it.
         let is_used = record.header.is_present() || record.bytes() == 0;
         let is_due = is_used && record.header.renewed_ms.abs_diff(now_ms) > RENEW_AFTER_MS;
@@ -220,10 +216,7 @@ impl Records {
         old: Option<Record>,
     ) -> anyhow::Result<Bytes> {
         let mut header = Header { object: None, ..new.clone() };
-        if !self.needs_object(file.bytes) {
-            if file.bytes > CONTENT_BYTES_MAX {
-                bail!("{} is too large for a copy below feature level 22", new.path);
-            }
+        if file.bytes <= HELD_BYTES_MAX as u64 {
             let (mut encoded, source) = (header.line(), file.source.clone());
             let reading =
                 spawn_blocking(move || source.open()?.read_to_end(&mut encoded).map(|_| encoded));
@@ -241,10 +234,6 @@ impl Records {
         };
         header.object = Some((object.to_string(), file.bytes));
         Ok(header.line().into())
-    }
-
-    fn needs_object(&self, bytes: u64) -> bool {
-        bytes > HELD_BYTES_MAX as u64 && (self.allows_objects)()
     }
 
     /// Empties the records that no client has requested since this time, which also frees their copies in backups. Returns their number.
@@ -382,7 +371,7 @@ mod tests {
         let name = UpstreamName::parse("debian").unwrap();
         let disk = DiskSpace::new(directory, directory, &store, 0, None);
         let stored = StoredBytes::new(store.mirror_records(), &name, 8 << 10, false, &disk);
-        Records::new(&name, &store, &Arc::new(stored), || true)
+        Records::new(&name, &store, &Arc::new(stored))
     }
 
     type Answer = (Header, Option<SpooledFile>);

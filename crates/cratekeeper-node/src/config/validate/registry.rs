@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::ensure;
-use cratekeeper_domain::{CrateName, Feature, Rules};
+use cratekeeper_domain::{CrateName, Rules};
 use cratekeeper_services::app::ReadAccess;
 use url::Url;
 
@@ -99,13 +99,4 @@ pub(super) fn reads_without_quorum(registry: &Registry) -> anyhow::Result<Durati
     let expected = format!("at most {WITHOUT_QUORUM_SECONDS_MAX} seconds");
     ensure!(limit <= WITHOUT_QUORUM_SECONDS_MAX, invalid("time", limit, &expected, key));
     Ok(Duration::from_secs(limit))
-}
-
-/// Returns a warning if the limit of the feature level prevents reads without a quorum.
-pub(crate) fn low_level_warning(config: &ConfigFile) -> Option<String> {
-    let needed = Feature::QUORUM_RECORD.level;
-    let level = config.cluster.feature_level_max.filter(|level| *level < needed)?;
-    (config.registry.reads_without_quorum_seconds > 0).then(|| format!(
-        "registry.reads_without_quorum_seconds has no effect below feature level {needed}, and cluster.feature_level_max is {level}. Remove that limit when you no longer need to downgrade"
-    ))
 }

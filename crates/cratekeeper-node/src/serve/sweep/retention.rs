@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn};
-use cratekeeper_domain::{Feature, day_of};
+use cratekeeper_domain::day_of;
 use cratekeeper_services::app::App;
 use cratekeeper_services::storage::retention::run;
 use futures::future::BoxFuture;
@@ -69,7 +69,6 @@ impl DailyRetention {
     fn is_due(&self, today: u32) -> bool {
         let cluster = &self.app.cluster;
         cluster.storage().rules_position() != self.needless_with
-            && cluster.feature_level().is_ok_and(|it| Feature::SCHEDULED_DELETIONS.level <= it)
             && self.completed_on != Some(today)
             && !has_completed(&self.app, today)
             && self.app.downloads.unknown_uses(cluster).is_none()

@@ -9,7 +9,7 @@ use std::time::Duration;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::{REPORTED_ADVISORIES_MAX, REPORTED_PACKAGES_MAX};
 use cratekeeper_domain::{
-    Actor, AdvisoryVersion, AffectedPackage, AuditCommand, Checksum, Ecosystem, Event, Feature,
+    Actor, AdvisoryVersion, AffectedPackage, AuditCommand, Checksum, Ecosystem, Event,
     FindingsReport, InstallationEvent, PackageId, ReportSubject, ReportedFindings, Severity,
     StreamId,
 };
@@ -58,10 +58,6 @@ struct Impact<'a> {
 
 impl Watch {
     pub(super) async fn report(&mut self, app: &App, survey: &Survey) -> anyhow::Result<()> {
-        if Feature::SBOMS.check(app.cluster.feature_level()?).is_err() {
-            return Ok(());
-        }
-
         let watched_since = lock_files_watched_since(app)?;
         let known = app.cluster.reported_findings()?;
         let mut new = unreported(survey, &known);

@@ -1,14 +1,9 @@
 //! Why the rules remove nothing now, or less than they could.
 
-use std::sync::Arc;
-
-use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::{NOTICE_DAYS, RESTORABLE_DAYS_MIN};
-use cratekeeper_domain::{Day, Feature, Storage, Timestamp, day_of};
+use cratekeeper_domain::{Day, Storage, Timestamp, day_of};
 use cratekeeper_downloads::LastUses;
 use cratekeeper_formats::retention::first_day_unused;
-use futures::FutureExt;
-use futures::future::BoxFuture;
 
 use super::basis::{notice_ends, waiting_days};
 use super::daily_run::trusts_calendar;
@@ -24,35 +19,26 @@ pub struct Obstacle {
 }
 
 /// Returns nothing without rules.
-pub fn obstacles(app: &Arc<App>) -> BoxFuture<'_, Result<Vec<Obstacle>, ReadError>> {
-    async move {
-        let (cluster, storage) = (&app.cluster, app.cluster.storage());
-        if storage.rules().rules.is_empty() {
-            return Ok(Vec::new());
-        }
-        let (level, needed) = (cluster.feature_level()?, Feature::SCHEDULED_DELETIONS.level);
-        if level < needed {
-            let reason = format!("Nothing is marked or deleted below feature level {needed}, and this cluster is at {level}. Upgrade all nodes, and remove `cluster.feature_level_max`.");
-            return Ok(vec![Obstacle { reason, until: None }]);
-        }
-
-        let uses = app.downloads.recording(cluster);
-        let unknown = uses.unknown
-            .map(|why| format!("Nothing is removed while downloads are not known: {why}."));
-        let failure = app.storage.retention.failure.lock().clone();
-        let failed = failure
-            .filter(|_| cluster.is_leader())
-            .map(|why| format!("The daily run has failed, and is repeated soon: {why}."));
-        let stop = unknown.or(failed).or_else(|| overdue_run(&storage, &uses));
-        let forecast = last_forecast(app);
-        let problems = forecast.iter().flat_map(|it| it.problems.iter().cloned());
-
-        let endless =
-            stop.into_iter().chain(problems).map(|reason| Obstacle { reason, until: None });
-        let ending = waits(&storage, &uses, waiting_days(app)).into_iter();
-        Ok(endless.chain(ending.filter(|it| Some(uses.today) < it.until)).collect())
+pub fn obstacles(app: &App) -> Vec<Obstacle> {
+    let (cluster, storage) = (&app.cluster, app.cluster.storage());
+    if storage.rules().rules.is_empty() {
+        return Vec::new();
     }
-    .boxed()
+
+    let uses = app.downloads.recording(cluster);
+    let unknown =
+        uses.unknown.map(|why| format!("Nothing is removed while downloads are not known: {why}."));
+    let failure = app.storage.retention.failure.lock().clone();
+    let failed = failure
+        .filter(|_| cluster.is_leader())
+        .map(|why| format!("The daily run has failed, and is repeated soon: {why}."));
+    let stop = unknown.or(failed).or_else(|| overdue_run(&storage, &uses));
+    let forecast = last_forecast(app);
+    let problems = forecast.iter().flat_map(|it| it.problems.iter().cloned());
+
+    let endless = stop.into_iter().chain(problems).map(|reason| Obstacle { reason, until: None });
+    let ending = waits(&storage, &uses, waiting_days(app)).into_iter();
+    endless.chain(ending.filter(|it| Some(uses.today) < it.until)).collect()
 }
 
 /// Only the leader knows why a run fails, but all nodes see that it is missing.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use cratekeeper_base::{on_own_thread, run_in_place};
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Feature, Format, PackageId, day_of};
+use cratekeeper_domain::{Format, PackageId, day_of};
 use cratekeeper_formats::retention::{self as planner, Unit};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -98,9 +98,7 @@ pub async fn scheduled_deletions(
     app: &Arc<App>,
     id: &PackageId,
 ) -> anyhow::Result<Option<BTreeMap<String, (u32, String)>>> {
-    if app.cluster.feature_level()? < Feature::SCHEDULED_DELETIONS.level
-        || id.format() == Format::Crate
-    {
+    if id.format() == Format::Crate {
         return Ok(Some(BTreeMap::new()));
     }
     let Some(marks) = if_ready(run_in_place(|| Ok(app.cluster.release_marks(id)?)))? else {

@@ -7,7 +7,7 @@ use axum::extract::State;
 use cratekeeper_api::NameImport;
 use cratekeeper_domain::format::plain::OwnPath;
 use cratekeeper_domain::{
-    Event, Feature, Format, NameOwner, Namespace, Owner, OwnershipEvent, PackageChange, PackageId,
+    Event, Format, NameOwner, Namespace, Owner, OwnershipEvent, PackageChange, PackageId,
 };
 use cratekeeper_mirror::public::owner::is_public;
 use cratekeeper_services::app::App;
@@ -90,7 +90,7 @@ fn is_folder(app: &App, caller: &Caller, id: &PackageId) -> Result<bool, ApiErro
     }
 }
 
-/// Rejects formats that this registry cannot import now.
+/// Rejects formats that this registry cannot import.
 pub(super) fn must_be_served(app: &App, id: &PackageId) -> Result<(), ApiError> {
     let format = id.format();
     if matches!(format, Format::Crate | Format::Image) {
@@ -106,7 +106,7 @@ pub(super) fn must_be_served(app: &App, id: &PackageId) -> Result<(), ApiError> 
             format.as_str(),
         )));
     }
-    Ok(Feature::PACKAGE_IMPORTS.check(app.cluster.feature_level()?)?)
+    Ok(())
 }
 
 /// Rejects a name that the caller cannot import. Returns the owners that a new package gets.
