@@ -4,7 +4,7 @@ use std::io::Read;
 
 use cratekeeper_domain::limits::POM_BYTES_MAX;
 use cratekeeper_domain::rejection::too_large;
-use cratekeeper_domain::{PackageId, Rejection, UNNAMED_BUILD};
+use cratekeeper_domain::{PackageId, Rejection, UNNAMED_BUILD, decode_text};
 
 use super::file_name::{FileName, is_time, without_sbt};
 use super::pom::Pom;
@@ -57,6 +57,9 @@ pub(super) fn validate(
             read => read?,
         };
         if sender != Sender::Import {
+            // The description is stored forever, so its author should correct the encoding now.
+            decode_text(&bytes)
+                .map_err(|error| Rejection::invalid(format!("invalid POM: {error}")))?;
             must_match_path(&pom, &file)?;
         }
         file.description = pom.description();
@@ -132,6 +135,16 @@ mod tests {
         let exact = POM.replace("1-SNAPSHOT", "1-20261222.101500-3");
         let name = "kit-1-20261222.101500-3.pom";
         assert!(send("1-SNAPSHOT", name, exact.as_bytes()).is_ok());
+    }
+
+    #[test]
+    fn only_an_import_tolerates_an_undeclared_encoding() {
+        let pom: &[u8] = b"<project><artifactId>kit</artifactId>\n<name>B\xfcro</name></project>";
+        insta::assert_snapshot!(send("1.0", "kit-1.0.pom", pom).unwrap_err(), @"invalid POM: line 2 is not valid UTF-8. Save the file as UTF-8");
+
+        let package = PackageId::parse("maven:com.acme:kit").unwrap();
+        let file = validate(&package, "1.0", "kit-1.0.pom", Sender::Import, &mut &pom[..]).unwrap();
+        assert_eq!(file.description, "B\u{fffd}ro");
     }
 
     #[test]
