@@ -472,7 +472,7 @@ impl Cluster {
             .last_option("--token-file", self.scratch.path().join("admin-token"))
     }
 
-    /// File of a tarball in the store, if it is there. Nodes use an older layout of the store in the first seconds after their start.
+    /// File of a tarball in the store, if it is there. Older releases have used another layout of the store.
     pub fn stored_tarball(&self, checksum: &str) -> Option<PathBuf> {
         let directory = self.scratch.path().join("tarballs").join(&checksum[..2]);
         let file = format!("{checksum}.crate");

@@ -251,12 +251,8 @@ impl Node {
             }
         };
         self.public.stop(finish).await;
-        // A node that still waits for an upgrade has served nothing, and older nodes could not read its records.
-        let has_served = self.cluster.has_supported_level();
-        if has_served {
-            Box::pin(record_last_uses(&self.app)).await;
-            Box::pin(save_downloads(&self.app, &self.data_dir)).await;
-        }
+        Box::pin(record_last_uses(&self.app)).await;
+        Box::pin(save_downloads(&self.app, &self.data_dir)).await;
         if handover == Handover::Lead {
             let deadline = Instant::now() + SECOND_TRANSFER_TIMEOUT;
             if let Err(error) = self.cluster.step_aside(deadline).await {
@@ -264,12 +260,10 @@ impl Node {
             }
         }
         drop(self.background);
-        if has_served && self.saves_events {
+        if self.saves_events && self.cluster.has_supported_level() {
             Box::pin(saving_events::save_last_events(self.app.clone())).await;
         }
-        if has_served {
-            Box::pin(record_stop(&self.app)).await;
-        }
+        Box::pin(record_stop(&self.app)).await;
         self.ops.stop(OPS_GRACE).await;
         if let Err(error) = level.expect_raft_to_stop() {
             tracing::warn!(%error, "Raft may log errors while it stops");
@@ -331,6 +325,11 @@ fn founds_without_token(start: &StartSettings) -> bool {
 
 /// Records the last uses of mirrored versions, and the last downloads.
 pub(crate) async fn record_last_uses(app: &App) {
+    // Older nodes may still run, and could not read these records.
+    if !app.cluster.has_supported_level() {
+        return;
+    }
+
     let (last_uses, last_downloads) = tokio::join!(
         timeout(LAST_RECORDS_TIMEOUT, app.mirrors.record_last()),
         timeout(LAST_RECORDS_TIMEOUT, async {
@@ -355,7 +354,7 @@ async fn save_downloads(app: &App, data_dir: &Path) {
     let saving = async {
         tokio::join!(
             app.downloads.save_unshared(),
-            app.downloaded_by.pause(&app.cluster, data_dir),
+            app.downloaded_by.pause(data_dir),
             app.authentication.token_uses.save_own()
         )
     };
@@ -366,7 +365,11 @@ async fn save_downloads(app: &App, data_dir: &Path) {
 
 /// Records a clean stop. A removal is none, because it can fail, and then the node keeps serving.
 pub(crate) async fn record_stop(app: &App) {
-    let announcing = timeout(LAST_RECORDS_TIMEOUT, app.downloads.announce_stop(&app.cluster));
+    if !app.cluster.has_supported_level() {
+        return;
+    }
+
+    let announcing = timeout(LAST_RECORDS_TIMEOUT, app.downloads.announce_stop());
     if !matches!(announcing.await, Ok(Ok(()))) {
         tracing::warn!("cannot record the stop of this node, so retention waits for it");
     }

@@ -196,7 +196,7 @@ impl Advisory {
         patched.any(|requirement| requirement.starts_at(version))
     }
 
-    /// Returns the advisory as feature levels before 24 record it.
+    /// Returns the advisory as releases before 0.7.0 have recorded it.
     #[must_use]
     pub fn without_aliases(&self) -> Advisory {
         Advisory { aliases: Vec::new(), ..self.clone() }

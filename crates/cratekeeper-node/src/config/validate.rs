@@ -26,7 +26,6 @@ use anyhow::{Error, anyhow};
 pub(crate) use backup::{Stores, stores};
 pub(crate) use cluster::{cluster_id, restored_start};
 pub(crate) use images::path_warning;
-pub(crate) use registry::low_level_warning;
 pub(crate) use tarballs::{encryption, relative_store};
 pub(super) use upstream::upstream;
 use values::address;

@@ -18,7 +18,7 @@ pub(crate) fn find(visit: &Visit) -> BoxFuture<'_, Result<StorageProblems, ApiEr
         if has_rules(app) {
             // Only a forecast finds unreadable dependencies.
             forecast(app).await;
-            let found = obstacles(app).await?.into_iter();
+            let found = obstacles(app).into_iter();
             problems.obstacles = found.map(|it| (it.reason, it.until)).collect();
         }
 
