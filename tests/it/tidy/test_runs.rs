@@ -8,7 +8,7 @@ use insta::assert_snapshot;
 
 use super::read;
 
-const GROUPS: [&str; 7] = ["main", "previous", "ordinary", "browser", "heavy", "timed", "long"];
+const GROUPS: [&str; 7] = ["main", "previous", "ordinary", "heavy", "simulation", "timed", "long"];
 
 /// Runs commands in the root of the workspace. `$1` is the program with the integration tests.
 fn bash(commands: &str) -> Outcome {
@@ -59,6 +59,19 @@ fn a_failed_part_fails_the_run_and_hides_no_later_part() {
     assert!(!run.success);
     assert!(run.stdout.contains("\nreached\n"), "{}", run.stdout);
     assert!(run.stdout.contains("== failed parts\n  one\n"), "{}", run.stdout);
+}
+
+#[test]
+fn a_failure_in_the_background_fails_the_run() {
+    let run = bash(
+        ". scripts/test-report; begin_report
+         start_in_background true; part one await_background
+         start_in_background fail reason; part two await_background",
+    );
+
+    assert!(!run.success);
+    assert!(run.stdout.contains("== two\nreason\n"), "{}", run.stdout);
+    assert!(run.stdout.contains("== failed parts\n  two\n"), "{}", run.stdout);
 }
 
 #[test]
