@@ -75,6 +75,8 @@ pub(super) async fn serve(arguments: Vec<String>) -> Result<Infallible, Box<dyn 
     let listener = TcpListener::bind(address).await?;
     loop {
         let (connection, _) = listener.accept().await?;
+        // Otherwise, a body waits 40 ms for the acknowledgment of its headers.
+        let _ = connection.set_nodelay(true);
         let shared = shared.clone();
         let service = service_fn(move |request| shared.clone().answer(request));
         tokio::spawn(async move {
