@@ -1,10 +1,11 @@
 //! A withdrawal changes exactly what it names, and only once. Its undo restores that, and nothing else.
 
+use std::fs;
 use std::process::Stdio;
 
 use cratekeeper_tests::{
-    Cli, Client, Cluster, Gem, NpmPackage, Outcome, Package, Setup, Wheel, amount, require_tool,
-    serving_images, small_image, small_index,
+    Cli, Client, Cluster, Gem, NO_TOKEN, NpmPackage, Outcome, Package, Process, Setup, Wheel,
+    amount, free_port, haproxy, require_tool, serving_images, small_image, small_index, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -248,6 +249,52 @@ async fn skopeo_prints_the_reason(cluster: &Cluster) {
         .env("NO_PROXY", "127.0.0.1");
     let Outcome { success, stderr, .. } = run(command).await;
     assert!(!success && stderr.contains("has blocked this image: SEC-77"), "{stderr}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_withdrawal_keeps_its_yanks_if_the_block_fails() {
+    let cluster = serving_all(1).start().await;
+    let admin = cluster.admin();
+    publish(&admin, &["1.0.0"]).await;
+    admin.image("shop/api").push("1", &small_image(1)).await;
+    let (_firewall, url) = start_firewall_against_blocks(&cluster).await;
+
+    let arguments = format!("anvils {API} --yank --block --yes --reason SEC-77");
+    let mut command = recall_at(&cluster, 0, &arguments);
+    command.env("CRATEKEEPER_SERVER", url);
+    let Outcome { success, stderr, .. } = run(command).await;
+    assert!(!success && stderr.contains("the withdrawal is incomplete"), "{stderr}");
+    assert_eq!(changes(&admin, 0).await, ["version_yanked 1.0.0"]);
+
+    succeeds(&cluster, &arguments).await;
+    assert_eq!(changes(&admin, 0).await, ["manifest_blocked", "version_yanked 1.0.0"]);
+}
+
+/// Returns a proxy for the first node that refuses only requests to block, and its URL.
+async fn start_firewall_against_blocks(cluster: &Cluster) -> (Process, String) {
+    let (port, node) = (free_port(), cluster.nodes[0].http);
+    let text = format!(
+        "global
+          maxconn 100
+        listen firewall
+          mode http
+          bind 127.0.0.1:{port}
+          option http-buffer-request
+          http-request deny if {{ req.body -m sub block }}
+          server node {node}\n"
+    );
+    let config = cluster.scratch.path().join("firewall.cfg");
+    fs::write(&config, text).expect("it is writable");
+    let arguments = ["-db", "-f", config.to_str().expect("UTF-8")];
+    let process = Process::start("haproxy", haproxy(), arguments, &cluster.scratch.log("firewall"));
+
+    let url = format!("http://127.0.0.1:{port}");
+    let client = Client::new(&url, NO_TOKEN);
+    wait_until("the proxy answers", async || {
+        client.try_send(Method::GET, "/index/config.json", None, &[]).await.is_ok()
+    })
+    .await;
+    (process, url)
 }
 
 #[tokio::test(flavor = "multi_thread")]
