@@ -51,7 +51,8 @@ async fn a_new_node_does_not_join_a_cluster_at_a_low_level() {
     start_upgraded(joining);
 
     waits_because(joining, "runs release").await;
-    assert!(cluster.counts_voters(3).await);
+    let status = cluster.admin().cluster().await;
+    assert_eq!(status["members"].as_array().map(Vec::len), Some(3), "{status}");
     cluster.admin().must_publish("anvils", "1.0.0").await;
 }
 
