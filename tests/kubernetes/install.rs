@@ -28,7 +28,7 @@ async fn the_guide_installs_a_registry_that_cargo_can_use(release: &Release) {
     release.assert_apart().await;
     use_private_registry(release).await;
 
-    release.terminal.follow("docs/operate/upgrade.md", "helm upgrade crates").await;
+    release.terminal.follow("docs/operate/upgrade.md", "sh\nhelm upgrade crates").await;
     release.rolled_out().await;
     release.assert_undisturbed(&pods).await;
 }
