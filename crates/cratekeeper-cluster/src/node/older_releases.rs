@@ -23,10 +23,12 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 enum Answer {
     /// The cluster has a supported level, and only the state of this node lags behind.
     Supported,
-    /// A node that is upgraded, or empty.
+    /// A node of this release, which may be empty.
     Upgraded,
     /// A node of this older release.
     Older(String),
+    /// A node of 0.7.0 does not report its level, for this reason. It may be starting, or not know yet that this node has joined.
+    Unclear(String),
     /// No node of this cluster answers. That includes release 0.1.0, whose messages lack checksums.
     Silent,
 }
@@ -36,7 +38,7 @@ impl Node {
     pub(super) async fn wait_for_upgrade(&self, identity: &Identity) -> Result<(), String> {
         while !self.has_supported_level() {
             let Some(obstacle) = self.upgrade_obstacle(identity).await? else { break };
-            self.report_waiting(must_stop_all_nodes(&obstacle));
+            self.report_waiting(obstacle);
             if !self.runs_after(RETRY_INTERVAL).await {
                 return Err("the node was stopped before it joined a cluster".to_owned());
             }
@@ -44,6 +46,7 @@ impl Node {
         Ok(())
     }
 
+    /// Returns a message for the operator if this node must wait.
     async fn upgrade_obstacle(&self, identity: &Identity) -> Result<Option<String>, String> {
         let stored = self.state.live().membership().map_err(|error| with_causes(&error))?;
         let members = stored.membership();
@@ -56,7 +59,8 @@ impl Node {
         let mut answers: FuturesUnordered<_> =
             addresses.iter().map(String::as_str).map(ask).collect();
 
-        let (mut older, mut upgraded) = (BTreeSet::new(), BTreeSet::new());
+        let (mut older, mut unclear) = (BTreeSet::new(), BTreeSet::new());
+        let mut upgraded = BTreeSet::new();
         while let Some((address, answer)) = answers.next().await {
             match answer {
                 Answer::Supported => return Ok(None),
@@ -64,11 +68,16 @@ impl Node {
                 Answer::Older(release) => {
                     _ = older.insert(format!("{address} runs release {release}"))
                 }
+                Answer::Unclear(why) => _ = unclear.insert(format!("{address}: {why}")),
                 Answer::Silent => {}
             }
         }
         if !older.is_empty() {
-            return Ok(Some(Vec::from_iter(older).join(", ")));
+            return Ok(Some(must_stop_all_nodes(&Vec::from_iter(older).join(", "))));
+        }
+        if !unclear.is_empty() {
+            let reasons = Vec::from_iter(unclear).join("; ");
+            return Ok(Some(format!("cannot ask for the feature level at {reasons}")));
         }
 
         let voters: BTreeSet<u64> = members.voter_ids().collect();
@@ -77,7 +86,8 @@ impl Node {
             .map(|(_, at)| at.address.as_str())
             .collect();
         let has_quorum = silent.is_empty() || 2 * silent.len() < voters.len();
-        Ok((!has_quorum).then(|| format!("this release does not answer at {}", silent.join(", "))))
+        let obstacle = format!("this release does not answer at {}", silent.join(", "));
+        Ok((!has_quorum).then(|| must_stop_all_nodes(&obstacle)))
     }
 
     fn configured_peers(&self) -> BTreeSet<String> {
@@ -92,9 +102,6 @@ impl Node {
         let Ok(there) = self.dialer.hello(address, self.options.hello(), deadline).await else {
             return Answer::Silent;
         };
-        if there.vacant {
-            return Answer::Upgraded;
-        }
         if there.cluster.as_ref().is_some_and(|cluster| *cluster != identity.cluster) {
             return Answer::Silent;
         }
@@ -102,9 +109,13 @@ impl Node {
         match there.feature_level {
             Some(OLDEST_LEVEL..) => Answer::Supported,
             Some(_) => Answer::Upgraded,
+            // An empty node of an older release does no harm, but it shows no upgrade either.
+            None if there.vacant => Answer::Silent,
+            None if there.feature_level_max() < OLDEST_LEVEL => Answer::Older(there.release),
             None => match self.dialer.feature_level(identity, address, &there, deadline).await {
-                Some(OLDEST_LEVEL..) => Answer::Supported,
-                _ => Answer::Older(there.release),
+                Ok(OLDEST_LEVEL..) => Answer::Supported,
+                Ok(_) => Answer::Older(there.release),
+                Err(why) => Answer::Unclear(why),
             },
         }
     }

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use tonic::Status;
 
 use super::client::PeerNetwork;
-use super::dial::{Dialer, Purpose, within};
+use super::dial::{Dialer, Purpose, describe, within};
 use super::identity::{Stamp, stamped};
 use super::reports::AppliedReport;
 use crate::condition::Fault;
@@ -18,18 +18,19 @@ use crate::raft_types::Member;
 static PADDING: [u8; 10 * 1024] = [0; _];
 
 impl Dialer {
-    /// Asks a node of release 0.7.0 for the level in force, which its `hello` lacks. This works before Raft starts.
+    /// Asks a node of release 0.7.0 for the level in force, which its `hello` lacks. This works before Raft starts here. The error describes what failed.
     pub(crate) async fn feature_level(
         &self,
         me: &Identity,
         address: &str,
         there: &pb::HelloReply,
         deadline: Instant,
-    ) -> Option<u32> {
-        let mut client = PeerClient::new(self.channel(address, Purpose::Control).ok()?);
-        let stamp = Stamp::new(me, there.node, &there.incarnation).ok()?;
+    ) -> Result<u32, String> {
+        let failed = |status: Status| describe(&status);
+        let mut client = PeerClient::new(self.channel(address, Purpose::Control).map_err(failed)?);
+        let stamp = Stamp::new(me, there.node, &there.incarnation).map_err(failed)?;
         let status = client.status(stamped(&stamp, pb::StatusRequest::default()));
-        within(deadline, status).await.ok().map(|status| status.feature_level)
+        within(deadline, status).await.map(|status| status.feature_level).map_err(failed)
     }
 }
 
