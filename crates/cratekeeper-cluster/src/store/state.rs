@@ -363,8 +363,7 @@ impl State {
 
         self.search_texts.forget(streams);
         self.index_files.forget(&crates);
-        // The feature level decides about a part of the policy.
-        if streams.contains(&StreamId::Policy) || streams.contains(&StreamId::Installation) {
+        if streams.contains(&StreamId::Policy) {
             self.policy.wrote([&StreamId::Policy]);
             self.complete_policy.wrote_all();
             self.upstream_files.forget_all();
@@ -421,7 +420,7 @@ impl State {
         self.generations.switch(number, database)?;
         self.folded.wrote_all();
         self.policy.wrote_all();
-        // After these two, because it reads the feature level and the policy from them.
+        // After that, because it reads the policy from there.
         self.complete_policy.wrote_all();
         self.index_files.forget_all();
         self.upstream_files.forget_all();
