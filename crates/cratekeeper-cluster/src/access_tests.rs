@@ -5,7 +5,7 @@ use std::time::Duration;
 use cratekeeper_domain::{
     AccessCommand, Actor, CanonicalName, Checksum, Command, CrateCommand, CrateName, Credential,
     DependencyKind, IdentityHash, Pattern, Publish, Role, SearchQuery, SessionCommand, SessionId,
-    SignIn, StreamId, TokenHash, Version, VersionFacts, Visibility,
+    SignIn, TokenHash, Version, VersionFacts, Visibility,
 };
 use tokio::time::Instant;
 
@@ -13,7 +13,7 @@ use crate::clock::now_ms;
 use crate::cluster_tests::{Place, administrator, login, until};
 use crate::restore_tests::{dependency, facts_of};
 use crate::store::Database;
-use crate::{Cluster, ExecuteError, NodeOptions, Request, rebuild};
+use crate::{Cluster, ExecuteError, Request, rebuild};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const HOUR_MS: u64 = 60 * 60 * 1000;

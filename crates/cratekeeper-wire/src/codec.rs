@@ -87,7 +87,8 @@ fn seal(message: &impl Message, encoded: &mut Vec<u8>) -> Result<(), Status> {
 
 fn open<U: Message + Default>(mut sealed: Bytes) -> Result<U, Status> {
     let message = sealed.split_to(sealed.len().saturating_sub(TRAILER_BYTES));
-    if sealed.strip_prefix(&KEY) != Some(&crc32c::crc32c(&message).to_le_bytes()) {
+    let checksum = crc32c::crc32c(&message).to_le_bytes();
+    if sealed.strip_prefix(&KEY) != Some(checksum.as_slice()) {
         return Err(Status::data_loss("the message was corrupted in transit"));
     }
     U::decode(message).map_err(|error| Status::internal(error.to_string()))

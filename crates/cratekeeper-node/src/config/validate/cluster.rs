@@ -6,7 +6,7 @@ use anyhow::ensure;
 use cratekeeper_cluster::{NodeRole, RaftOptions};
 use cratekeeper_domain::{Login, NEWEST_LEVEL, OLDEST_LEVEL, TokenText};
 
-use super::values::{at_least_one, host_and_port, incorrect, invalid, missing, within};
+use super::values::{at_least_one, host_and_port, incorrect, invalid, missing};
 use crate::config::file::{Cluster, ConfigFile};
 use crate::config::secret::secret;
 use crate::config::settings::StartSettings;
