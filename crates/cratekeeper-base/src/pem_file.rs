@@ -21,6 +21,8 @@ pub enum PemError {
     TextBeforeBlock,
     #[error("it is encrypted. Remove its password, for example with `openssl pkey`")]
     Encrypted,
+    #[error("a certificate has a special form of OpenSSL. Convert it with `openssl x509`")]
+    OtherForm,
     #[error("a block is incomplete or corrupt. Copy the file again")]
     Corrupt,
 }
@@ -29,7 +31,7 @@ impl PemFile {
     pub fn parse(bytes: &[u8]) -> Result<PemFile, PemError> {
         // Comments can have any encoding, and each of several joined files can have a byte order mark.
         let text = decode_lossy(bytes).replace(is_hidden, "");
-        if text.contains('\0') {
+        if text.trim_end_matches('\0').contains('\0') {
             return Err(PemError::Binary);
         }
         let lines = text.split(['\r', '\n']).map(str::trim);
@@ -40,15 +42,18 @@ impl PemFile {
         if !content.lines().all(begins_plainly) {
             return Err(PemError::TextBeforeBlock);
         }
-        // Only OpenSSL's old format of encrypted keys has headers.
-        if content.contains("Proc-Type: 4,ENCRYPTED") {
-            return Err(PemError::Encrypted);
+
+        // Only OpenSSL's old format of encrypted keys has headers, which the library cannot parse here.
+        let is_encrypted = content.contains("Proc-Type: 4,ENCRYPTED");
+        let failure = if is_encrypted { PemError::Encrypted } else { PemError::Corrupt };
+        let blocks = pem::parse_many(&content).map_err(|_| failure)?;
+        if blocks.iter().any(|it| ["TRUSTED CERTIFICATE", "X509 CERTIFICATE"].contains(&it.tag())) {
+            return Err(PemError::OtherForm);
         }
 
         // The library skips a block without its first or last line. A disabled block can leave its last line behind.
-        let blocks = pem::parse_many(&content).map_err(|_| PemError::Corrupt)?;
         let is_complete = blocks.len() == content.matches(BEGIN).count()
-            && content.matches(END).count() <= text.matches(BEGIN).count();
+            && text.matches(END).count() <= text.matches(BEGIN).count();
         is_complete.then_some(PemFile(blocks)).ok_or(PemError::Corrupt)
     }
 
@@ -69,7 +74,8 @@ impl PemFile {
 /// Returns whether nothing precedes a `-----BEGIN` in this line, except the end of a file that had no final line break.
 fn begins_plainly(line: &str) -> bool {
     line.rsplit_once(BEGIN).is_none_or(|(before, _)| {
-        before.is_empty() || (before.starts_with(END) && before.trim_end().ends_with("-----"))
+        let tag = before.trim_end().strip_prefix(END).and_then(|it| it.strip_suffix("-----"));
+        before.is_empty() || tag.is_some_and(|it| !it.contains('-'))
     })
 }
 
@@ -97,6 +103,8 @@ mod tests {
             windows.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             windows.encode_utf16().flat_map(u16::to_be_bytes).collect(),
             format!("{windows}\x1a").into_bytes(),
+            format!("{both}\0").into_bytes(),
+            format!("#{}{both}", key.replacen('\n', "\nProc-Type: 4,ENCRYPTED\n", 1)).into_bytes(),
             format!("# Ours\n{BLOCK}# Theirs\n{BLOCK}").replace('\n', "\r").into_bytes(),
             format!("  {}", both.replace('\n', "\n\n  ")).into_bytes(),
             [&b"subject=Z\xfcrich\n"[..], key.as_bytes(), both.as_bytes()].concat(),
@@ -115,8 +123,10 @@ mod tests {
             let saved = format!("{BLOCK}{prefix}{BLOCK}");
             assert_eq!(count(saved.as_bytes()), Err(PemError::TextBeforeBlock), "{prefix}");
         }
-        let joined = format!("{}#{BLOCK}", BLOCK.trim());
-        assert_eq!(count(joined.as_bytes()), Err(PemError::TextBeforeBlock));
+        for between in ["#", " # retired ----- "] {
+            let joined = format!("{}{between}{BLOCK}", BLOCK.trim());
+            assert_eq!(count(joined.as_bytes()), Err(PemError::TextBeforeBlock));
+        }
     }
 
     #[test]
@@ -129,6 +139,13 @@ mod tests {
                 assert_eq!(count(format!("{BLOCK}{rest}").as_bytes()), Err(PemError::Corrupt));
             }
         }
+
+        let headless = format!("# {}\n{}", BLOCK.trim().replace('\n', "\n# "), &BLOCK[1..]);
+        assert_eq!(count(headless.as_bytes()), Err(PemError::Corrupt));
+        let trusted = BLOCK.replace("CERT", "TRUSTED CERT") + BLOCK;
+        assert_eq!(count(trusted.as_bytes()), Err(PemError::OtherForm));
+        let encrypted = BLOCK.replacen('\n', "\nProc-Type: 4,ENCRYPTED\n\n", 1);
+        assert_eq!(count(encrypted.as_bytes()), Err(PemError::Encrypted));
 
         let utf_16 = Vec::from_iter(BLOCK.encode_utf16().flat_map(u16::to_le_bytes));
         assert_eq!(count(&[BLOCK.as_bytes(), &utf_16[..]].concat()), Err(PemError::Binary));
