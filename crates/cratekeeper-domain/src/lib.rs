@@ -119,7 +119,7 @@ pub use state::{
     ReplayedUpdate, ReplayedVersion, RuleCost, VersionOrigin,
 };
 pub use text_file::{
-    TextError, decode_lossy, decode_text, decode_unless_binary, is_binary, is_hidden,
+    TextError, decode_lossy, decode_text, decode_unless_binary, decode_xml, is_binary, is_hidden,
 };
 pub use timestamp::{Day, Timestamp, day_of, parse_rfc3339, start_of_day};
 pub use withdrawal::{WithdrawalId, validate_reason};

@@ -31,7 +31,7 @@ pub fn is_hidden(letter: char) -> bool {
 
 /// Returns the text of a user's file. It is UTF-8, unless a byte order mark or an XML declaration names another encoding. Lines end with `\n`.
 pub fn decode_text(bytes: &[u8]) -> Result<String, TextError> {
-    let (text, encoding, has_errors) = declared_encoding(bytes).unwrap_or(UTF_8).decode(bytes);
+    let (text, encoding, has_errors) = declared_encoding(bytes).decode(bytes);
     if is_binary(text.as_bytes()) {
         return Err(TextError::Binary);
     }
@@ -43,25 +43,36 @@ pub fn decode_text(bytes: &[u8]) -> Result<String, TextError> {
     Ok(text.replace("\r\n", "\n"))
 }
 
-/// Like [`decode_text`], for a file that the user cannot correct, such as one in a package. Invalid bytes become U+FFFD.
+/// Decodes a file that the user cannot correct, such as one in a package. Invalid bytes become U+FFFD.
+///
+/// It ignores an XML declaration, with which a script could make its commands look like other letters.
 pub fn decode_unless_binary(bytes: &[u8]) -> Option<String> {
-    let is_text = Encoding::for_bom(bytes).is_some() || !is_binary(bytes);
-    is_text.then(|| decode_lossy(bytes).replace("\r\n", "\n"))
+    decode_any(bytes, UTF_8)
+}
+
+/// Like [`decode_unless_binary`], for a file that clients read as XML.
+pub fn decode_xml(bytes: &[u8]) -> Option<String> {
+    decode_any(bytes, declared_encoding(bytes))
 }
 
 /// Decodes any bytes, and removes a byte order mark. Invalid bytes become U+FFFD. Valid UTF-8 is borrowed.
 pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
-    declared_encoding(bytes).unwrap_or(UTF_8).decode(bytes).0
+    UTF_8.decode(bytes).0
 }
 
-fn declared_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
+fn decode_any(bytes: &[u8], encoding: &'static Encoding) -> Option<String> {
+    let is_text = Encoding::for_bom(bytes).is_some() || !is_binary(bytes);
+    is_text.then(|| encoding.decode(bytes).0.replace("\r\n", "\n"))
+}
+
+fn declared_encoding(bytes: &[u8]) -> &'static Encoding {
     let start = String::from_utf8_lossy(&bytes[..bytes.len().min(DECLARATION_BYTES_MAX)]);
-    let first = Tokenizer::from(start.trim_start()).next()?.ok()?;
-    let Token::Declaration { encoding: Some(label), .. } = first else {
-        return None;
+    let first = Tokenizer::from(start.trim_start()).next();
+    let Some(Ok(Token::Declaration { encoding: Some(label), .. })) = first else {
+        return UTF_8;
     };
     // .NET declares UTF-16 in text that is then saved as UTF-8. Real UTF-16 has a byte order mark.
-    Encoding::for_label(label.as_str().as_bytes()).map(Encoding::output_encoding)
+    Encoding::for_label(label.as_str().as_bytes()).map_or(UTF_8, Encoding::output_encoding)
 }
 
 #[cfg(test)]
@@ -95,8 +106,15 @@ mod tests {
             let start = format!("<?xml version='1.0' encoding='{label}'?><a>");
             let bytes = [start.as_bytes(), content].concat();
             assert_eq!(decode_text(&bytes), Ok(format!("{start}{expected}")));
-            assert_eq!(decode_unless_binary(&bytes), Some(format!("{start}{expected}")));
+            assert_eq!(decode_xml(&bytes), Some(format!("{start}{expected}")));
         }
+    }
+
+    #[test]
+    fn an_xml_declaration_hides_no_command_of_a_script() {
+        let script = "<?xml version='1.0' encoding='ISO-2022-JP'?>\n# \x1b$B\nrm it\n#\x1b(B\n";
+        assert_eq!(decode_unless_binary(script.as_bytes()).as_deref(), Some(script));
+        assert_eq!(decode_lossy(script.as_bytes()), script);
     }
 
     #[test]

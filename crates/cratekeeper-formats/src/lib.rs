@@ -24,4 +24,4 @@ pub mod requirements;
 pub mod retention;
 pub mod sbom;
 pub mod settings_editor;
-mod wildcard;
+pub mod wildcard;

@@ -1,7 +1,7 @@
 //! Matches names against patterns with wildcards.
 
 /// Each `*` in the pattern stands for any text.
-pub(crate) fn fits(pattern: &str, name: &str) -> bool {
+pub fn fits(pattern: &str, name: &str) -> bool {
     let Some((start, others)) = pattern.split_once('*') else {
         return pattern == name;
     };

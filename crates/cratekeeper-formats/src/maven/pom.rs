@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::mem::take;
 
 use cratekeeper_domain::limits::DESCRIPTION_CHARS_MAX;
-use cratekeeper_domain::{Rejection, decode_unless_binary, shown};
+use cratekeeper_domain::{Rejection, decode_xml, shown};
 use serde::{Deserialize, Serialize};
 
 use super::needs;
@@ -48,7 +48,7 @@ pub(super) struct Pom {
 
 impl Pom {
     pub(super) fn parse(bytes: &[u8]) -> Result<Pom, Rejection> {
-        let text = decode_unless_binary(bytes).ok_or_else(|| invalid("it is a binary file"))?;
+        let text = decode_xml(bytes).ok_or_else(|| invalid("it is a binary file"))?;
         let mut pom = Pom {
             texts: BTreeMap::new(),
             dependencies: Vec::new(),
@@ -243,6 +243,7 @@ mod tests {
                 "<name>Kit</name><description>\n  Tools for\n  &lt;anvils&gt; &amp; more&#x21; R&D </description>",
                 "Tools for <anvils> & more! R&D",
             ),
+            ("<description>Anvils <br/>and more<br/></description>", "Anvils and more"),
             ("<description><![CDATA[a < b]]></description>", "a < b"),
             (
                 "<description>${project.artifactId} by ${who}, ${x}</description>

@@ -7,7 +7,7 @@ const DEPTH_MAX: usize = 200;
 const ENTITY_BYTES_MAX: usize = 9;
 
 pub(super) enum Node<'a> {
-    /// The path of an element from the root, and its trimmed text. It comes after its children.
+    /// The path of an element from the root, and its own trimmed text. It comes after its children.
     Element(&'a [&'a str], &'a str),
     Comment(&'a str),
 }
@@ -15,6 +15,8 @@ pub(super) enum Node<'a> {
 /// Passes each element and comment to `visit`. The error is the reason why the document is invalid.
 pub(super) fn walk(xml: &str, mut visit: impl FnMut(Node<'_>)) -> Result<(), String> {
     let (mut path, mut content) = (Vec::<&str>::new(), String::new());
+    // What the parents contain before the open element.
+    let mut parents = Vec::<String>::new();
     for token in Tokenizer::from(xml.trim_start()) {
         match token.map_err(|error| error.to_string())? {
             Token::ElementStart { .. } if path.len() == DEPTH_MAX => {
@@ -22,12 +24,12 @@ pub(super) fn walk(xml: &str, mut visit: impl FnMut(Node<'_>)) -> Result<(), Str
             }
             Token::ElementStart { local, .. } => {
                 path.push(local.as_str());
-                content.clear();
+                parents.push(std::mem::take(&mut content));
             }
             Token::ElementEnd { end, .. } if end != ElementEnd::Open => {
                 visit(Node::Element(&path, content.trim()));
                 path.pop();
-                content.clear();
+                content = parents.pop().unwrap_or_default();
             }
             Token::Text { text } => content.push_str(&unescaped(text.as_str())),
             Token::Cdata { text, .. } => content.push_str(text.as_str()),

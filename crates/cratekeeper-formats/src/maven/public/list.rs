@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cratekeeper_domain::{MavenOrder, Rejection, decode_unless_binary};
+use cratekeeper_domain::{MavenOrder, Rejection, decode_xml};
 
 use super::{coordinates, is_plain, is_release};
 use crate::maven::document::Document;
@@ -21,7 +21,7 @@ const TEXT_BYTES_MAX: usize = 200;
 
 /// Reads an answer of the upstream. Leaves out snapshots, and what cannot be part of a path.
 pub fn read(_name: &str, answer: &[u8]) -> Result<Inventory, Rejection> {
-    let xml = decode_unless_binary(answer).ok_or_else(|| invalid("it is a binary file"))?;
+    let xml = decode_xml(answer).ok_or_else(|| invalid("it is a binary file"))?;
     let mut list = Inventory::default();
     let (mut plugins, mut plugin) = (BTreeSet::new(), (String::new(), String::new()));
     visit_elements(&xml, |path, text| match *path {
