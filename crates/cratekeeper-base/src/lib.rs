@@ -18,6 +18,7 @@ mod patience;
 mod pem_file;
 mod proxies;
 mod random;
+mod request_ids;
 pub mod shell;
 mod sized_cache;
 
@@ -35,4 +36,5 @@ pub use patience::{patience, with_patience};
 pub use pem_file::{PemError, PemFile};
 pub use proxies::{Proxies, proxy_warning};
 pub use random::random_bytes;
+pub use request_ids::{REQUEST_ID, REQUEST_ID_FOR_CARGO, is_answer_of_a_node};
 pub use sized_cache::SizedCache;

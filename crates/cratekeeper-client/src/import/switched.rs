@@ -1,7 +1,7 @@
 //! Finds out whether the address of the old registry already leads to this one.
 
 use cratekeeper_api::IndexConfig;
-use cratekeeper_base::CaCertificates;
+use cratekeeper_base::{CaCertificates, is_answer_of_a_node};
 use reqwest::header::WWW_AUTHENTICATE;
 use reqwest::{Client, Response};
 use url::Url;
@@ -16,7 +16,7 @@ pub(super) async fn leads_to(
 ) -> anyhow::Result<bool> {
     let client = http_client_trusting(url, trusted)?;
     let answer = get(&client, url.clone()).await;
-    if !answer.is_some_and(|answer| is_from_a_node(&answer)) {
+    if !answer.is_some_and(|answer| is_answer_of_a_node(answer.headers())) {
         return Ok(false);
     }
     // At an old address, a node may not answer for its own paths. So only one that names another registry is not ours.
@@ -34,12 +34,4 @@ pub(super) async fn leads_to(
 
 async fn get(client: &Client, url: Url) -> Option<Response> {
     in_time(client.get(url).send()).await.ok()?.ok()
-}
-
-/// A node sends the ID of each request in two headers, of which a proxy may replace the first. Some stores of files send both, too, but
-/// their IDs have another form.
-fn is_from_a_node(answer: &Response) -> bool {
-    let id = |name| answer.headers().get(name);
-    let is_ours = |id: &[u8]| id.len() == 32 && id.iter().all(u8::is_ascii_hexdigit);
-    id("x-request-id").is_some() && id("x-amz-request-id").is_some_and(|it| is_ours(it.as_bytes()))
 }

@@ -10,14 +10,14 @@ use axum::body::HttpBody;
 use axum::extract::{MatchedPath, Request};
 use axum::response::Response;
 use bytes::Bytes;
-use cratekeeper_base::random_bytes;
+use cratekeeper_base::{REQUEST_ID, REQUEST_ID_FOR_CARGO, random_bytes};
 use cratekeeper_domain::{RequestId, TokenText};
 use cratekeeper_services::addresses::{OldAddress, OldRequest};
 use cratekeeper_services::app::App;
 use http::header::{
     CACHE_CONTROL, CONNECTION, USER_AGENT, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
 };
-use http::{HeaderMap, HeaderName, HeaderValue, Method, Version};
+use http::{HeaderMap, HeaderValue, Method, Version};
 use http_body_util::Full;
 use hyper::ext::ReasonPhrase;
 use tracing::field::Empty;
@@ -38,9 +38,6 @@ use crate::response::protocol::Protocol;
 
 /// Target of the log line of each request.
 pub const LOG_TARGET: &str = module_path!();
-const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
-/// One of the few headers that cargo prints when a request failed.
-const PRINTED_BY_CARGO: HeaderName = HeaderName::from_static("x-amz-request-id");
 
 /// Wraps a request from its first byte to the last byte of its answer.
 pub async fn envelope(
@@ -234,7 +231,7 @@ impl ActiveRequest {
     fn add_headers(&self, headers: &mut HeaderMap) {
         if let Ok(value) = HeaderValue::from_maybe_shared(Bytes::from_owner(self.id)) {
             headers.insert(REQUEST_ID, value.clone());
-            headers.insert(PRINTED_BY_CARGO, value);
+            headers.insert(REQUEST_ID_FOR_CARGO, value);
         }
         headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
         // Many caches keep responses without this header, and do not look at the token. Routes that allow caches to keep something say so.

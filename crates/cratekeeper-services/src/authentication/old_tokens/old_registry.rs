@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use cratekeeper_base::random_bytes;
-use cratekeeper_base::{ConnectionHints, with_causes};
+use cratekeeper_base::{ConnectionHints, is_answer_of_a_node, random_bytes, with_causes};
 use http::header::AUTHORIZATION;
 use http::{HeaderName, HeaderValue, StatusCode};
 use tokio::time::Instant;
@@ -86,10 +85,7 @@ impl OldRegistry {
         let response = sent.map_err(|error| {
             with_causes(&*self.hints.wrap(self.url.as_str(), error.without_url()))
         })?;
-        // Every answer of a node has its request ID in both headers.
-        let header = |name| response.headers().get(name);
-        let id = header("x-request-id");
-        if id.is_some() && id == header("x-amz-request-id") {
+        if is_answer_of_a_node(response.headers()) {
             return Err(
                 "the URL leads to this registry. Use a host name that still leads to the old one"
                     .to_owned(),
