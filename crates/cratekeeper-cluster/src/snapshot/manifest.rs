@@ -150,7 +150,7 @@ pub(crate) fn total_bytes(manifest: &SnapshotManifest) -> u64 {
     manifest.files.iter().map(|file| file.size).sum()
 }
 
-/// Checks whether a file matches the manifest, with the fastest hash that the manifest has for it.
+/// Checks whether a file matches its hash in the manifest.
 pub(crate) enum FileHash {
     Blake3(Box<blake3::Hasher>),
     /// For manifests from release 0.1.0.
@@ -182,19 +182,12 @@ impl FileHash {
     }
 }
 
-/// Returns the size and hashes of a file. Reads the whole file, so it blocks.
+/// Returns the size and hash of a file. Reads the whole file, so it blocks.
 pub(crate) fn describe_file(directory: &Path, name: &str) -> io::Result<SnapshotFile> {
-    let (mut sha256, mut blake3) = (Sha256::new(), blake3::Hasher::new());
-    let size = read_into(&directory.join(name), u64::MAX, |read| {
-        sha256.update(read);
-        blake3.update(read);
-    })?;
-    Ok(SnapshotFile {
-        name: name.to_owned(),
-        size,
-        sha256: sha256.finalize().to_vec().into(),
-        blake3: blake3.finalize().as_bytes().to_vec().into(),
-    })
+    let mut hash = blake3::Hasher::new();
+    let size = read_into(&directory.join(name), u64::MAX, |read| _ = hash.update(read))?;
+    let blake3 = hash.finalize().as_bytes().to_vec().into();
+    Ok(SnapshotFile { name: name.to_owned(), size, blake3, ..SnapshotFile::default() })
 }
 
 /// Passes at most `limit` bytes from the start of the file to `take`, in pieces. Returns how many there were.

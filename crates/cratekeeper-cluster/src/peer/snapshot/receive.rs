@@ -474,7 +474,8 @@ mod tests {
             let mut manifest = pair.snapshot().manifest.as_ref().clone();
             for file in &mut manifest.files {
                 file.blake3.clear();
-                let mut sha256 = file.sha256.to_vec();
+                let content = std::fs::read(pair.source.path().join(&file.name)).unwrap();
+                let mut sha256 = cratekeeper_domain::Checksum::of(&content).0.to_vec();
                 sha256[0] ^= flip;
                 file.sha256 = sha256.into();
             }
