@@ -351,10 +351,16 @@ pub(crate) async fn record_last_uses(app: &App) {
 
 /// Saves the downloads that are not in the blob storage yet, for the next start.
 async fn save_downloads(app: &App, data_dir: &Path) {
+    let pausing = async {
+        // An older release could start next, serve downloads without recording them, and leave the file in place.
+        if app.cluster.has_supported_level() {
+            app.downloaded_by.pause(data_dir).await;
+        }
+    };
     let saving = async {
         tokio::join!(
             app.downloads.save_unshared(),
-            app.downloaded_by.pause(data_dir),
+            pausing,
             app.authentication.token_uses.save_own()
         )
     };

@@ -8,7 +8,7 @@ use cratekeeper_tests::{
     Cluster, Node, Setup, Workload, assert_nothing_lost, previous_release, wait_until,
 };
 
-use super::{change, feature_level};
+use super::feature_level;
 
 const LIMIT: &str = "cluster.feature_level_max";
 /// That of release 0.5.0.
@@ -32,8 +32,13 @@ async fn a_mistaken_rolling_update_stops_at_the_first_node_and_harms_nothing() {
     waits_because(first, "runs release").await;
     workload.progress(3).await;
 
+    first.stop().await;
+    let claims_records = first.directory.join("downloads-written-until").exists();
+    assert!(!claims_records, "some releases would keep this file, and record no downloads");
     first.set(LIMIT, LOW_LEVEL);
-    change(&mut cluster, 2, Some(previous)).await;
+    first.use_binary(Some(previous));
+    first.start_and_wait().await;
+    cluster.wait_voters(3).await;
     workload.progress(3).await;
     assert_eq!(feature_level(&cluster).await, LOW_LEVEL);
 
@@ -43,7 +48,7 @@ async fn a_mistaken_rolling_update_stops_at_the_first_node_and_harms_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_new_node_does_not_join_a_cluster_at_a_low_level() {
+async fn a_new_node_gets_no_vote_until_a_cluster_at_a_low_level_is_upgraded() {
     let Some(previous) = previous_release() else { return };
     let mut cluster = at_a_low_level(previous).start().await;
 
@@ -51,9 +56,21 @@ async fn a_new_node_does_not_join_a_cluster_at_a_low_level() {
     start_upgraded(joining);
 
     waits_because(joining, "runs release").await;
+
+    // Silence does not show an upgrade.
+    cluster.nodes[..3].iter().for_each(|node| node.process().signal("STOP"));
+    waits_because(&mut cluster.nodes[3], "does not answer").await;
+    cluster.nodes[..3].iter().for_each(|node| node.process().signal("CONT"));
+    waits_because(&mut cluster.nodes[3], "runs release").await;
     let status = cluster.admin().cluster().await;
-    assert_eq!(status["members"].as_array().map(Vec::len), Some(3), "{status}");
+    let members = status["members"].as_array().into_iter().flatten();
+    assert_eq!(members.filter(|it| it["role"] == "voter").count(), 3, "{status}");
     cluster.admin().must_publish("anvils", "1.0.0").await;
+
+    cluster.nodes[..3].iter_mut().for_each(Node::kill);
+    cluster.nodes[..3].iter_mut().for_each(start_upgraded);
+    cluster.wait_members(4, 0).await;
+    cluster.admin_at(3).download("anvils", "1.0.0").await.expect_status(200);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -52,7 +52,7 @@ impl Node {
         self.state.feature_level()
     }
 
-    /// False before the founding, while old events are replayed, and until an upgrade has raised the level. This node then serves nothing.
+    /// False before the founding, while old events are replayed, and until an upgrade has raised the level. This node is then not ready.
     pub(crate) fn has_supported_level(&self) -> bool {
         self.feature_level().is_ok_and(|level| OLDEST_LEVEL <= level)
     }

@@ -1,7 +1,7 @@
 //! Keeps a node out of a cluster that still runs below `OLDEST_LEVEL`. As its leader, this node would raise the level, and stop the older
 //! nodes for good. A mistaken rolling update therefore ends here, before Raft starts, and the data directory still works with the old release.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use cratekeeper_base::with_causes;
@@ -16,6 +16,7 @@ use crate::api::Start;
 use crate::identity::Identity;
 use crate::node::Node;
 use crate::node::lookup::HELLO_TIMEOUT;
+use crate::peer::NO_CHECKSUM;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -23,13 +24,13 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 enum Answer {
     /// The cluster has a supported level, and only the state of this node lags behind.
     Supported,
-    /// A node of this release, which may be empty.
-    Upgraded,
+    /// A node of this release, which may be empty. It has no history while it waits itself.
+    Upgraded { has_history: bool },
     /// A node of this older release.
     Older(String),
     /// A node of 0.7.0 does not report its level, for this reason. It may be starting, or not know yet that this node has joined.
     Unclear(String),
-    /// No node of this cluster answers. That includes release 0.1.0, whose messages lack checksums.
+    /// No node of this cluster answers.
     Silent,
 }
 
@@ -60,11 +61,11 @@ impl Node {
             addresses.iter().map(String::as_str).map(ask).collect();
 
         let (mut older, mut unclear) = (BTreeSet::new(), BTreeSet::new());
-        let mut upgraded = BTreeSet::new();
+        let mut upgraded = BTreeMap::new();
         while let Some((address, answer)) = answers.next().await {
             match answer {
                 Answer::Supported => return Ok(None),
-                Answer::Upgraded => _ = upgraded.insert(address),
+                Answer::Upgraded { has_history } => _ = upgraded.insert(address, has_history),
                 Answer::Older(release) => {
                     _ = older.insert(format!("{address} runs release {release}"))
                 }
@@ -82,12 +83,19 @@ impl Node {
 
         let voters: BTreeSet<u64> = members.voter_ids().collect();
         let silent: Vec<&str> = others()
-            .filter(|(node, at)| voters.contains(node) && !upgraded.contains(at.address.as_str()))
+            .filter(|(node, _)| voters.contains(node))
             .map(|(_, at)| at.address.as_str())
+            .filter(|address| !upgraded.contains_key(address))
             .collect();
-        let has_quorum = silent.is_empty() || 2 * silent.len() < voters.len();
-        let obstacle = format!("this release does not answer at {}", silent.join(", "));
-        Ok((!has_quorum).then(|| must_stop_all_nodes(&obstacle)))
+        if !silent.is_empty() && voters.len() <= 2 * silent.len() {
+            return Ok(Some(waits_for(&silent)));
+        }
+
+        // A node that has just joined knows no voters, so it needs the answer of a running member. It would get a vote, and could become the leader.
+        let is_new = self.log.lock().as_ref().is_some_and(|log| log.last().is_none());
+        let is_unanswered = is_new && !upgraded.values().any(|it| *it) && !addresses.is_empty();
+        Ok((is_unanswered && identity.node != 1)
+            .then(|| waits_for(&Vec::from_iter(addresses.iter().map(String::as_str)))))
     }
 
     fn configured_peers(&self) -> BTreeSet<String> {
@@ -99,8 +107,12 @@ impl Node {
 
     async fn ask_release(&self, identity: &Identity, address: &str) -> Answer {
         let deadline = Instant::now() + HELLO_TIMEOUT;
-        let Ok(there) = self.dialer.hello(address, self.options.hello(), deadline).await else {
-            return Answer::Silent;
+        let there = match self.dialer.hello(address, self.options.hello(), deadline).await {
+            Ok(there) => there,
+            Err(why) if why == NO_CHECKSUM => {
+                return Answer::Older("0.1.0, unless its answer was corrupted".to_owned());
+            }
+            Err(_) => return Answer::Silent,
         };
         if there.cluster.as_ref().is_some_and(|cluster| *cluster != identity.cluster) {
             return Answer::Silent;
@@ -108,7 +120,7 @@ impl Node {
 
         match there.feature_level {
             Some(OLDEST_LEVEL..) => Answer::Supported,
-            Some(_) => Answer::Upgraded,
+            Some(_) => Answer::Upgraded { has_history: there.history.is_some() },
             // An empty node of an older release does no harm, but it shows no upgrade either.
             None if there.vacant => Answer::Silent,
             None if there.feature_level_max() < OLDEST_LEVEL => Answer::Older(there.release),
@@ -129,7 +141,14 @@ pub(super) fn too_old_to_join(there: &pb::HelloReply) -> Option<String> {
 
 fn must_stop_all_nodes(obstacle: &str) -> String {
     format!(
-        "release {RELEASE} needs feature level {OLDEST_LEVEL}, and {obstacle}. To upgrade, stop all nodes, and start them with this release. \
+        "release {RELEASE} needs feature level {OLDEST_LEVEL}, and {obstacle}. To upgrade, create a backup, stop all nodes, and start them with this release. \
          To keep serving instead, return this node to its previous release"
+    )
+}
+
+fn waits_for(silent: &[&str]) -> String {
+    format!(
+        "release {RELEASE} does not answer at {}. If an older release runs there, stop all nodes, and start them with this one",
+        silent.join(", ")
     )
 }

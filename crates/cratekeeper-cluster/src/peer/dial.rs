@@ -25,7 +25,7 @@ use tokio_rustls::client::TlsStream;
 use tokio_util::sync::CancellationToken;
 use tonic::codegen::http::Uri;
 use tonic::transport::{Channel, Endpoint};
-use tonic::{ConnectError, Request, Response, Status};
+use tonic::{Code, ConnectError, Request, Response, Status};
 use tower::util::ServiceFn;
 use tower::{Service, ServiceExt};
 
@@ -38,6 +38,8 @@ use crate::certificates::CertificateFacts;
 use crate::raft_types::TypeConfig;
 use cratekeeper_base::with_causes;
 
+/// The error of [`Dialer::hello`] for a peer that runs, but whose answer cannot be used.
+pub(crate) const NO_CHECKSUM: &str = "its answer has no valid checksum, as in release 0.1.0";
 /// Larger than any message. The largest is an append request with a single entry.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 16 * 1024 * 1024;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -164,9 +166,9 @@ impl Dialer {
         deadline: Instant,
     ) -> Result<pb::HelloReply, String> {
         let mut client = self.admission(address).map_err(|status| describe(&status))?;
-        within(deadline, client.hello(Request::new(hello)))
-            .await
-            .map_err(|status| describe(&status))
+        within(deadline, client.hello(Request::new(hello))).await.map_err(|status| {
+            if status.code() == Code::DataLoss { NO_CHECKSUM.to_owned() } else { describe(&status) }
+        })
     }
 
     pub(crate) async fn join(

@@ -16,7 +16,7 @@ pub(super) fn feature_level_max(cluster: &Cluster) -> anyhow::Result<Option<u32>
     // Ignoring a lower limit would end the rollback that it promises.
     ensure!(
         OLDEST_LEVEL <= level,
-        "cluster.feature_level_max is {level}, but this release needs feature level {OLDEST_LEVEL}. To upgrade, make a backup, stop all nodes, remove the key, and start them with this release. Only the backup then leads back"
+        "cluster.feature_level_max is {level}, but this release needs feature level {OLDEST_LEVEL}. To upgrade, create a backup, stop all nodes, remove the key, and start them with this release. After that, you can return only with the backup"
     );
     ensure!(
         level <= NEWEST_LEVEL,
