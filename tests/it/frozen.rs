@@ -3,7 +3,7 @@
 mod answers;
 mod folder;
 mod freezer;
-mod opening;
+pub(crate) mod opening;
 mod script;
 mod user_settings;
 
@@ -28,6 +28,9 @@ macro_rules! frozen_releases {
 }
 
 frozen_releases! {
+    the_data_of_0_1_0_opens_whole: "0.1.0",
+    the_data_of_60882bd_opens_whole: "60882bd",
+    the_data_of_0_2_0_opens_whole: "0.2.0",
     the_data_of_0_3_0_opens_whole: "0.3.0",
     the_data_of_0_4_0_opens_whole: "0.4.0",
     the_data_of_0_5_0_opens_whole: "0.5.0",

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use cratekeeper_formats::wildcard::fits;
 use cratekeeper_tests::{Answer, digest_of, workspace};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -75,14 +76,8 @@ impl IntendedDifferences {
     }
 
     pub(super) fn contains(&self, difference: &str) -> bool {
-        self.0.iter().any(|pattern| matches(pattern, difference))
+        self.0.iter().any(|pattern| fits(pattern, difference))
     }
-}
-
-fn matches(pattern: &str, text: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once('*') else { return pattern == text };
-    let Some(text) = text.strip_prefix(start) else { return false };
-    (0..=text.len()).filter_map(|at| text.get(at..)).any(|end| matches(rest, end))
 }
 
 #[test]
@@ -92,5 +87,4 @@ fn only_new_fields_are_no_difference() {
     let mut found = differences("", &old, &today);
     found.sort();
     assert_eq!(found, ["/changed/0: 3 -> 4", "/longer/0: null -> 6", "/lost: 2 -> null"]);
-    assert!(matches("/lost: * -> null", &found[2]) && !matches("*: 2", &found[2]));
 }

@@ -15,6 +15,7 @@ use super::answers::RecordedAnswer;
 
 pub(super) const BACKUP: &str = "backup";
 pub(super) const BUNDLE: &str = "bundle.tar";
+pub(super) const SAVED_EVENTS: &str = "tarballs/events";
 pub(super) const ADVISORIES: &str = "advisories";
 
 const ARCHIVE: &str = "data.tar.zst";

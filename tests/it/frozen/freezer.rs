@@ -10,7 +10,7 @@ use std::path::Path;
 use cratekeeper_domain::NEWEST_LEVEL;
 use cratekeeper_tests::{
     FORMATS, IdentityProvider, NO_TOKEN, Package, Reply, Scratch, Setup, WebhookReceiver,
-    small_image, wait_until, workspace,
+    small_image, wait_until, wait_until_within, workspace,
 };
 use cratekeeper_wire::EventKind;
 use reqwest::Method;
@@ -19,7 +19,7 @@ use time::{Duration, OffsetDateTime};
 
 use self::mirrors::Upstreams;
 use super::answers::RecordedAnswer;
-use super::folder::{BACKUP, BUNDLE, Description, FrozenData};
+use super::folder::{BACKUP, BUNDLE, Description, FrozenData, SAVED_EVENTS};
 use super::opening::assert_opens_whole;
 use super::script::{Registry, get};
 use crate::imported_versions::Old;
@@ -28,6 +28,7 @@ use crate::storage::calendar::Calendar;
 const RELEASE: &str = env!("CARGO_PKG_VERSION");
 /// The days that pass in tests/frozen/first-weeks.txt.
 const FIRST_DAYS: i64 = 19;
+const SAVED_WITHIN: std::time::Duration = std::time::Duration::from_secs(120);
 
 /// `scripts/release freeze` sets `CRATEKEEPER_FREEZE`, to keep the data.
 #[tokio::test(flavor = "multi_thread")]
@@ -37,7 +38,10 @@ async fn this_release_freezes_every_kind_of_event() {
         Some(_) => workspace().join("tests/frozen").join(RELEASE),
         None => scratch.path().join(RELEASE),
     };
-    assert!(!folder.exists(), "{RELEASE} is frozen already");
+    assert!(
+        !folder.exists(),
+        "{RELEASE} is frozen already. If that run has failed, delete its folder"
+    );
 
     Box::pin(freeze(&folder)).await;
     assert_opens_whole(&FrozenData::read(&folder)).await;
@@ -238,6 +242,11 @@ async fn finish(mut registry: Registry, folder: &Path) {
     registry.failures.extend(complaints);
     let events = registry.client("admin").history().await;
 
+    wait_until_within("the events are saved", SAVED_WITHIN, async || {
+        let shown = registry.cli("backup show --output json").arg(registry.path(SAVED_EVENTS));
+        shown.ok().await.contains(&format!("\"last_sequence\": {sequence},"))
+    })
+    .await;
     registry.cli("backup create --to").arg(registry.path(BACKUP)).ok().await;
     registry.cli("upstream export --to").arg(registry.path(BUNDLE)).ok().await;
     for node in &mut registry.calendar.cluster.nodes {

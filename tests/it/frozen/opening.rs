@@ -5,39 +5,52 @@ use std::time::Instant;
 
 use cratekeeper_domain::NEWEST_LEVEL;
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Client, Setup, WebhookReceiver, path_text, wait_for, wait_until,
+    BEFORE_FALLBACK, Client, Scratch, Setup, WebhookReceiver, path_text, wait_for, wait_until,
+    workspace,
 };
+use futures::FutureExt;
 use futures::future::join_all;
 use time::{Duration, OffsetDateTime};
 
 use super::answers::{IntendedDifferences, RecordedAnswer, differences};
-use super::folder::{ADVISORIES, BACKUP, BUNDLE, FrozenData};
+use super::folder::{ADVISORIES, BACKUP, BUNDLE, FrozenData, SAVED_EVENTS};
 use super::script::{Registry, get};
 use crate::closed_registries::offline;
 use crate::storage::calendar::Calendar;
 
 /// The caller who asks for what a bundle contains.
 const MIRROR_USER: &str = "builder";
-/// From this level on, releases send webhooks.
+// The lowest feature level with each of these.
+const BACKUP_LEVEL: u32 = 2;
+const BUNDLE_LEVEL: u32 = 4;
 const WEBHOOK_LEVEL: u32 = 11;
-/// From this level on, a backup contains the packages.
 const BACKED_UP_PACKAGES_LEVEL: u32 = 17;
+const SAVED_EVENTS_LEVEL: u32 = 26;
 
 pub(super) async fn assert_opens_whole(frozen: &FrozenData) {
     let _reserved = frozen.description.reserve_address().await;
-    let registries = tokio::join!(
-        Box::pin(start_nodes(frozen)),
-        Box::pin(restore_backup(frozen)),
-        Box::pin(import_bundle(frozen))
-    );
+    let openings = [
+        (1, start_nodes(frozen).boxed_local()),
+        (BACKUP_LEVEL, restore_backup(frozen).boxed_local()),
+        (BUNDLE_LEVEL, import_bundle(frozen).boxed_local()),
+        (SAVED_EVENTS_LEVEL, restore_saved_events(frozen).boxed_local()),
+    ];
+    let possible = openings.into_iter().filter(|(level, _)| *level <= frozen.description.level);
+    let registries = join_all(possible.map(|(_, opening)| opening)).await;
 
-    let failures = [&registries.0, &registries.1, &registries.2].map(|it| it.failures.clone());
-    let failures = failures.concat();
+    let failures = Vec::from_iter(registries.iter().flat_map(|it| it.failures.clone()));
     assert!(failures.is_empty(), "{} failures:\n{}", failures.len(), failures.join("\n"));
 }
 
+pub(crate) async fn files_of_0_3_0_keep_their_content(setup: Setup, scratch: Scratch) {
+    let frozen = FrozenData::read(&workspace().join("tests/frozen/0.3.0"));
+    let _reserved = frozen.description.reserve_address().await;
+    let registry = start_before_migrations(&frozen, setup, scratch).await;
+    assert!(registry.failures.is_empty(), "{}", registry.failures.join("\n"));
+}
+
 /// Lays out nodes with all frozen files. Their clocks continue from the moment of the kill, so nothing ever expires.
-fn unpack(frozen: &FrozenData, mut setup: Setup) -> Registry {
+fn unpack(frozen: &FrozenData, mut setup: Setup, scratch: Scratch) -> Registry {
     let description = frozen.description.clone();
     for (key, value) in description.settings.clone() {
         setup = match value {
@@ -47,15 +60,15 @@ fn unpack(frozen: &FrozenData, mut setup: Setup) -> Registry {
         };
     }
     let ahead = description.killed_at_seconds + 60 - OffsetDateTime::now_utc().unix_timestamp();
-    let mut cluster =
-        setup.set("node.drain_linger_seconds", 0).with_clocks_ahead(ahead).prepare(|cluster| {
-            // Only the frozen cluster needs its old addresses.
-            if cluster.nodes.len() > 1 {
-                for (place, node) in cluster.nodes.iter_mut().enumerate() {
-                    description.give_address(node, place);
-                }
+    let setup = setup.set("node.drain_linger_seconds", 0).with_clocks_ahead(ahead);
+    let mut cluster = setup.prepare_in(scratch, |cluster| {
+        // Only the frozen cluster needs its old addresses.
+        if cluster.nodes.len() > 1 {
+            for (place, node) in cluster.nodes.iter_mut().enumerate() {
+                description.give_address(node, place);
             }
-        });
+        }
+    });
 
     for node in &mut cluster.nodes {
         // Reading the clock's file only once a second saves much processor time.
@@ -75,13 +88,7 @@ fn unpack(frozen: &FrozenData, mut setup: Setup) -> Registry {
 async fn start_nodes(frozen: &FrozenData) -> Registry {
     let receiver = WebhookReceiver::start().await;
     let setup = Setup::nodes(3).spares(1).faulty().set("webhook.ci", receiver.settings());
-    let mut registry = unpack(frozen, setup);
-    use_advisories(&mut registry);
-    for node in &registry.cluster().nodes[..3] {
-        node.hold_up("rows-before-catch-up=pause").await;
-    }
-    start(&mut registry, 3).await;
-    registry.run("before-migrations.txt").await;
+    let mut registry = start_before_migrations(frozen, setup, Scratch::new()).await;
     for node in &registry.cluster().nodes[..3] {
         node.disarm().await;
     }
@@ -106,26 +113,25 @@ async fn start_nodes(frozen: &FrozenData) -> Registry {
     registry
 }
 
-async fn restore_backup(frozen: &FrozenData) -> Registry {
-    let mut registry = unpack(frozen, Setup::nodes(1));
-    let backup = registry.path(BACKUP);
-    if !backup.exists() {
-        return registry;
-    }
-    let cluster = &mut registry.calendar.cluster;
-    cluster.nodes[0].wipe();
-    cluster.nodes[0].write_config();
-    if frozen.description.level >= BACKED_UP_PACKAGES_LEVEL {
-        fs::remove_dir_all(cluster.store()).expect("the test's directory is writable");
-    }
-    let restore = registry.cli("restore --take-over-store --from").arg(&backup);
-    restore.arg("--config").arg(registry.cluster().nodes[0].config()).ok().await;
+/// Starts the three killed nodes, but keeps them from adding the rows that their release lacked.
+async fn start_before_migrations(frozen: &FrozenData, setup: Setup, scratch: Scratch) -> Registry {
+    let mut registry = unpack(frozen, setup, scratch);
     use_advisories(&mut registry);
-    start(&mut registry, 1).await;
+    for node in &registry.cluster().nodes[..3] {
+        node.hold_up("rows-before-catch-up=pause").await;
+    }
+    start(&mut registry, 3).await;
+    registry.run("before-migrations.txt").await;
+    registry
+}
 
-    let found = compare_all(frozen, &registry, &registry.client("admin"), "backup").await;
-    registry.failures.extend(found);
-    registry.run("afterward.txt").await;
+async fn restore_backup(frozen: &FrozenData) -> Registry {
+    let mut registry = unpack(frozen, Setup::nodes(1), Scratch::new());
+    let backup = registry.path(BACKUP);
+    if frozen.description.level >= BACKED_UP_PACKAGES_LEVEL {
+        fs::remove_dir_all(registry.cluster().store()).expect("the test's directory is writable");
+    }
+    restore(frozen, &mut registry, BACKUP, "backup").await;
     registry.cli("backup create --take-over-place --to").arg(&backup).ok().await;
     registry.cli("backup verify").arg(&backup).ok().await;
     verify(&mut registry).await;
@@ -137,12 +143,31 @@ async fn restore_backup(frozen: &FrozenData) -> Registry {
     registry
 }
 
+async fn restore_saved_events(frozen: &FrozenData) -> Registry {
+    let mut registry = unpack(frozen, Setup::nodes(1), Scratch::new());
+    restore(frozen, &mut registry, SAVED_EVENTS, "saved events").await;
+    verify(&mut registry).await;
+    registry
+}
+
+/// Starts a single node from the backup in `folder`, and compares its answers.
+async fn restore(frozen: &FrozenData, registry: &mut Registry, folder: &str, source: &str) {
+    let node = &mut registry.calendar.cluster.nodes[0];
+    node.wipe();
+    node.write_config();
+    let restore = registry.cli("restore --take-over-store --from").arg(registry.path(folder));
+    restore.arg("--config").arg(registry.cluster().nodes[0].config()).ok().await;
+    use_advisories(registry);
+    start(registry, 1).await;
+
+    let found = compare_all(frozen, registry, &registry.client("admin"), source).await;
+    registry.failures.extend(found);
+    registry.run("afterward.txt").await;
+}
+
 async fn import_bundle(frozen: &FrozenData) -> Registry {
-    let mut registry = unpack(frozen, Setup::nodes(1));
+    let mut registry = unpack(frozen, Setup::nodes(1), Scratch::new());
     let bundle = registry.path(BUNDLE);
-    if !bundle.exists() {
-        return registry;
-    }
     registry.calendar.cluster.nodes[0].wipe();
     fs::remove_dir_all(registry.cluster().store()).expect("the test's directory is writable");
     start(&mut registry, 1).await;

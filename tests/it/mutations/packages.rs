@@ -1,12 +1,13 @@
 //! Packages of other languages: outdated and repeated requests, hidden packages, a node that lacks the others, and a store that has lost a file.
 
 use cratekeeper_tests::{
-    PypiFeatures, PypiUpstream, Wheel, serving_all_formats, serving_everything, serving_npm,
+    PypiFeatures, PypiUpstream, Setup, Wheel, serving_all_formats, serving_everything, serving_npm,
     serving_python,
 };
 use futures::FutureExt;
 
 use super::{Detector, Stage};
+use crate::frozen::opening::files_of_0_3_0_keep_their_content;
 use crate::packages::all_formats::no_one_finds_hidden_packages;
 use crate::packages::{
     a_lost_file_is_named, a_lost_machine_gets_its_packages_back,
@@ -23,6 +24,11 @@ pub(super) const DETECTORS: &[Detector] = &[
             ("package-file-replaced", "other content"),
             ("file-names-compared-exactly", "under a new name"),
         ],
+    },
+    Detector {
+        name: "a file that an older release has stored",
+        scenario: |stage| incomplete_rows(stage).boxed_local(),
+        mutations: &[("decision-from-incomplete-rows", "other notes")],
     },
     Detector {
         name: "old and incomplete documents of npm",
@@ -61,6 +67,10 @@ async fn two_wheels(stage: Stage) {
     let cluster = stage.start(serving_python(1)).await;
     let kit = Wheel::new("Acme.Kit", "1.0");
     wheels_keep_their_name_and_content(&cluster.admin(), &kit).await;
+}
+
+async fn incomplete_rows(stage: Stage) {
+    files_of_0_3_0_keep_their_content(Setup::nodes(3).mutated(stage.mutation), stage.scratch).await;
 }
 
 async fn old_documents(stage: Stage) {
