@@ -166,7 +166,7 @@ because other names would mean another CA. */}}
 {{- toJson $config -}}
 {{- end -}}
 
-{{/* The complete configuration. Only empty nodes read the additional keys, peers and restore. */}}
+{{/* The complete configuration. A running member ignores the additional keys, peers and restore. */}}
 {{- define "cratekeeper.config" -}}
 {{- $root := . -}}
 {{- $config := include "cratekeeper.stableConfig" . | fromJson -}}
