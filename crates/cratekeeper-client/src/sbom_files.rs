@@ -56,6 +56,6 @@ fn read_sbom(path: &Path) -> anyhow::Result<Sbom> {
     let file = File::open(path).with_context(cannot)?;
     file.take(SBOM_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).with_context(cannot)?;
 
-    let context = || cannot() + ", which does not have the name of a supported lock file";
+    let context = || cannot() + " as an SBOM (no supported lock file has this name)";
     sbom::read(&bytes).with_context(context)
 }

@@ -201,7 +201,11 @@ async fn create(
         any_branch: branches.any_branch,
     };
     let answer = api.post(&["trusts"]).body(&new).await?;
-    print::answer_as(output, &answer, |created: CreatedTrust| {
+    print::answer_as(output, &answer, |mut created: CreatedTrust| {
+        // Nodes of release 0.7.0 store the claims as they are, and do not return them.
+        if created.claims.is_empty() {
+            created.claims.clone_from(claims);
+        }
         let (id, login) = (&created.id, &created.login);
         let issuer = &issuer.name;
         line(format!(
