@@ -31,10 +31,6 @@ impl Registry {
         &self.cluster.public_url
     }
 
-    fn url_with_token(&self) -> String {
-        format!("http://admin:{}@{}", self.admin.token(), self.cluster.host())
-    }
-
     /// Returns `None` if a program is not installed.
     async fn network(&self, programs: &[&str]) -> Option<ClientNetwork> {
         let network = ClientNetwork::new(&self.cluster.scratch, programs).await?;

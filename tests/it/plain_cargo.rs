@@ -9,7 +9,7 @@ const REGISTRY: [&str; 2] = ["--registry", "mine"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_works_on_one_node_read_publicly() {
-    let cluster = Setup::nodes(1).start().await;
+    let cluster = Setup::nodes(1).public().start().await;
     a_day_with_cargo(&cluster).await;
 }
 
@@ -23,7 +23,7 @@ async fn cargo_works_on_one_node_read_with_a_token() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_works_on_three_balanced_nodes_read_publicly() {
-    let setup = Setup::nodes(3).balanced();
+    let setup = Setup::nodes(3).public().balanced();
     let cluster = setup.start().await;
     a_day_with_cargo(&cluster).await;
     cluster.one_history().await;

@@ -19,10 +19,6 @@ pub(crate) const THROUGH_ROUTER: &[(&str, &str)] = &[("if-none-match", "\"anothe
 pub(crate) const AS_CLI: &[(&str, &str)] = &[("user-agent", "cratekeeper/0.7.0")];
 const ANVILS: &str = "/api/v1/crates/anvils/1.0.0/download";
 
-pub(crate) fn closed_with_mirror(upstream: &Upstream) -> Setup {
-    mirroring_crates(1, upstream)
-}
-
 /// For tests of the store and the disk cache.
 pub(crate) fn too_large_for_memory(name: &str, version: &str) -> Package {
     Package::new(name, version).noise(9_000)
@@ -63,7 +59,7 @@ async fn create_reader(admin: &Client, patterns: &[&str]) -> (String, Client) {
 #[tokio::test(flavor = "multi_thread")]
 async fn rights_and_rules_apply_to_crates_in_memory() {
     let upstream = Upstream::start().await;
-    rights_and_rules_apply(&closed_with_mirror(&upstream).start().await, &upstream).await;
+    rights_and_rules_apply(&mirroring_crates(1, &upstream).start().await, &upstream).await;
 }
 
 pub(crate) async fn rights_and_rules_apply(cluster: &Cluster, upstream: &Upstream) {
@@ -111,7 +107,8 @@ pub(crate) async fn rights_and_rules_apply(cluster: &Cluster, upstream: &Upstrea
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_has_missed_a_removal_sends_nothing_from_memory() {
-    let cluster = Setup::nodes(3).faulty().start().await;
+    // The check of a token would also wait until the node has caught up.
+    let cluster = Setup::nodes(3).public().faulty().start().await;
     cluster.transfer_leader(1).await;
     let (admin, frozen) = (cluster.admin_at(1), &cluster.nodes[0]);
     admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
@@ -123,7 +120,7 @@ async fn a_node_that_has_missed_a_removal_sends_nothing_from_memory() {
     let removal = admin.send(Method::DELETE, "/api/v1/crates/anvils/1.0.0", Some(reason.into()));
     removal.await.expect_ok("a removal");
     frozen.process().signal("CONT");
-    let status = frozen.client(&cluster.admin_token).get(ANVILS).await.status;
+    let status = frozen.client(NO_TOKEN).get(ANVILS).await.status;
     assert!([404, 503].contains(&status), "{status}");
 }
 
@@ -132,7 +129,7 @@ async fn a_download_from_memory_is_answered_and_recorded_like_any_other() {
     avoid_midnight().await;
     let (upstream, scratch) = (Upstream::start().await, Scratch::new());
     let (_s3, store) = s3_store(&scratch).await;
-    let cluster = closed_with_mirror(&upstream).store(store).start_in(scratch).await;
+    let cluster = mirroring_crates(1, &upstream).store(store).start_in(scratch).await;
     let admin = cluster.admin();
     upstream.add(&Package::new("tongs", "1.0.0"));
     admin.publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");

@@ -22,7 +22,7 @@ impl Office {
         let network = ClientNetwork::new(&cluster.scratch, &programs).await?;
         Some(Office {
             network: network.with(&cluster.public_url).with(&upstream.url()),
-            url: format!("http://admin:{}@{}/gems", cluster.admin_token, cluster.host()),
+            url: cluster.url_with_token() + "/gems",
             public_url: upstream.url(),
         })
     }

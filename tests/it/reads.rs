@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, Package, Setup, wait_for};
+use cratekeeper_tests::{Client, NO_TOKEN, Package, Setup, wait_for};
 use futures::future::join_all;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -68,7 +68,8 @@ async fn read(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_paused_follower_serves_no_stale_index() {
-    let cluster = Setup::nodes(3).faulty().start().await;
+    // The check of a token would also wait until the node has caught up.
+    let cluster = Setup::nodes(3).public().faulty().start().await;
     let leader = cluster.leader().await;
     let (publisher, follower) = (cluster.admin_at(leader), &cluster.nodes[(leader + 1) % 3]);
     publisher.publish(&Package::new("leased", "1.0.0")).await.expect_ok("a publish");
@@ -79,7 +80,7 @@ async fn a_paused_follower_serves_no_stale_index() {
     publisher.publish(&Package::new("leased", "2.0.0")).await.expect_ok("a publish without it");
     follower.process().signal("CONT");
 
-    let reader = follower.client(&cluster.admin_token);
+    let reader = follower.client(NO_TOKEN);
     let lines = wait_for("it serves the file", async || reader.try_index_lines("leased").await);
     assert_eq!(lines.await.len(), 2, "its first answer lacks an acknowledged version");
 }

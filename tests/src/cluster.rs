@@ -203,7 +203,7 @@ impl Setup {
         self.prepare_in(Scratch::new(), prepared)
     }
 
-    fn prepare_in(self, scratch: Scratch, prepared: impl FnOnce(&mut Cluster)) -> Cluster {
+    pub fn prepare_in(self, scratch: Scratch, prepared: impl FnOnce(&mut Cluster)) -> Cluster {
         let mut cluster = Cluster::lay_out(self, scratch);
         prepared(&mut cluster);
         cluster.tell_urls();
@@ -616,6 +616,11 @@ impl Cluster {
     /// The address of the registry, as it begins the names of images.
     pub fn host(&self) -> &str {
         self.public_url.trim_start_matches("http://")
+    }
+
+    /// The public URL with the administrator's token, for clients that read credentials from it.
+    pub fn url_with_token(&self) -> String {
+        format!("http://admin:{}@{}", self.admin_token, self.host())
     }
 
     /// Checks every event against a second implementation of the rules.

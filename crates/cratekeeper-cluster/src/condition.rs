@@ -41,7 +41,7 @@ impl Fault {
     }
 }
 
-/// What a node has found out about itself. Releases before 0.7 report no faults.
+/// What a node has found out about itself.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Diagnosis {
     /// Its worst fault.

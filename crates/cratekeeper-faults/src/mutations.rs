@@ -440,6 +440,10 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "A file of a package can be published again with different content.",
     },
     FaultDescription {
+        name: "decision-from-incomplete-rows",
+        sentence: "A node reads the rows of a package although they lack events that an older release has stored.",
+    },
+    FaultDescription {
         name: "file-names-compared-exactly",
         sentence: "A version of a Python package accepts other code if the name of the file is spelled differently.",
     },

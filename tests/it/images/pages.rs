@@ -197,6 +197,10 @@ async fn owners_manage_an_image_on_its_page() {
     for part in ["acme/api", "gitlab.acme.api", "Only pipelines can publish this image"] {
         assert!(text.contains(part), "{part} in {text}");
     }
+    assert!(visitor.with_token(admin.token()).get(&settings).await.text().contains("Allow tokens"));
+    let allow = [("change", "require-pipelines"), ("on", "false")];
+    change(&visitor.with_token(admin.token()), &allow).await;
+    assert!(bob.get(&settings).await.text().contains("Allow only pipelines"));
     // Without ownership, the settings are closed.
     let there = change(&bob, &[("change", "remove-owner"), ("owner", "bob")]).await;
     assert_eq!(there.as_deref(), Some(PAGE));

@@ -1,10 +1,10 @@
 //! Crates that a node sends from memory, before its router sees the request.
 
-use cratekeeper_tests::Upstream;
+use cratekeeper_tests::{Upstream, mirroring_crates};
 use futures::FutureExt;
 
 use super::{Detector, Stage};
-use crate::popular_crates::{closed_with_mirror, rights_and_rules_apply};
+use crate::popular_crates::rights_and_rules_apply;
 
 pub(super) const DETECTORS: &[Detector] = &[Detector {
     name: "rights and rules that change while crates are popular",
@@ -18,5 +18,5 @@ pub(super) const DETECTORS: &[Detector] = &[Detector {
 
 async fn changes(stage: Stage) {
     let upstream = Upstream::start().await;
-    rights_and_rules_apply(&stage.start(closed_with_mirror(&upstream)).await, &upstream).await;
+    rights_and_rules_apply(&stage.start(mirroring_crates(1, &upstream)).await, &upstream).await;
 }

@@ -26,7 +26,10 @@ async fn bundler_chooses_among_the_platforms_of_an_imported_gem() {
         return;
     };
     let user = network.user("alice").with("BUNDLE_PATH", "gems");
-    user.write("Gemfile", format!("source '{}/gems'\ngem 'AcmeKit'\n", registry.url_with_token()));
+    user.write(
+        "Gemfile",
+        format!("source '{}/gems'\ngem 'AcmeKit'\n", registry.cluster.url_with_token()),
+    );
     let run = user.ok("bundle install; bundle exec ruby -e 'require \"AcmeKit\"'").await;
     run.says(&[&format!("AcmeKit-{native}"), "acme_dep 1.0"]);
 }

@@ -51,7 +51,7 @@ async fn python_files_are_listed_as_in_the_old_index() {
     registry.must_link("/search?q=acme-kit", ID).await;
 
     if let Some(network) = registry.network(&["uv", "python3"]).await {
-        let url = format!("{}/pypi/simple/", registry.url_with_token());
+        let url = format!("{}/pypi/simple/", registry.cluster.url_with_token());
         let user = network
             .user("alice")
             .with("PIP_CONFIG_FILE", "/dev/null")

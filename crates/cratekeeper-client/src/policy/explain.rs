@@ -151,7 +151,7 @@ mod tests {
     fn recorded(fields: Value) -> api::MirroredVersion {
         let mut record = json!({
             "name": "foo", "version": "1.0.0", "checksum": "cd", "verdict": "free", "yanked": false,
-            "matching_rules": [], "advisories": [], "first_uses": [],
+            "matching_rules": [], "advisories": [], "first_uses": [], "malicious": false,
         });
         let fields = fields.as_object().cloned().unwrap_or_default();
         record.as_object_mut().expect("an object").extend(fields);

@@ -100,10 +100,10 @@ async fn a_late_node_learns_it_long_before_writes_stop_waiting() {
     assert!(wait(&peers, 8).await <= 300);
     assert!(first.await.unwrap() <= 501);
 
-    three.report(at(7));
-    assert!(!peers.renews_lease(3, 1), "the second write was not waited for");
     three.report(at(8));
-    assert!(peers.renews_lease(3, 1), "it lacks nothing now");
+    assert!(!peers.renews_lease(3, 1), "it has not asked for a new lease");
+    peers.grant_lease(3);
+    assert!(peers.renews_lease(3, 1));
 }
 
 #[tokio::test(start_paused = true)]

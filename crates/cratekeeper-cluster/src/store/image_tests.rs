@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_domain::{
     AccountEvent, Actor, Command, ContentDigest, DueRelease, Event, Format, ImageChange,
-    ImageCommand, ImageEvent, ImageManifest, ImageName, Login, ManifestType, NEWEST_LEVEL,
-    ObjectId, Pattern, PlanPosition, Rejection, ReleaseChange, RetentionRule, RetentionRules, Role,
-    Scope, SearchOrder, SearchQuery, Settings, StorageEvent, StoredBlob, StreamId, Tag, TokenHash,
+    ImageCommand, ImageEvent, ImageManifest, ImageName, Login, ManifestType, ObjectId, Pattern,
+    PlanPosition, Rejection, ReleaseChange, RetentionRule, RetentionRules, Role, Scope,
+    SearchOrder, SearchQuery, Settings, StorageEvent, StoredBlob, StreamId, Tag, TokenHash,
     TokenId, VersionSelection, View, decide,
 };
 use proptest::prelude::*;
@@ -108,7 +108,6 @@ impl Leader {
         let (live, needs) = (self.state.live(), command.needs());
         let mut view = View {
             image: image_queries::view(&live, &command.image, &needs).expect("reads"),
-            feature_level: NEWEST_LEVEL,
             ..View::default()
         };
         if let Some((from, digest)) = needs.mounted {

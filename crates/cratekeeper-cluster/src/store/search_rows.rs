@@ -89,7 +89,7 @@ impl<'a> SearchRow<'a> {
     pub(super) fn joined(&self) -> String {
         let listed = match self.categories {
             "" => self.keywords.to_owned(),
-            // Release 0.2.0 reads all of this as keywords. With the space, it still finds the last one.
+            // Stored rows have this space, and `rebuild --verify` compares their bytes.
             categories => format!("{} \n{categories}", self.keywords),
         };
         let fields = [self.name, self.version, self.owners, &listed, self.description];
