@@ -10,8 +10,9 @@ use reqwest::Method;
 
 use super::{Metric, catalogue, command};
 
-/// Metrics for problems that this test does not cause. They exist, but are 0.
-const QUIET: [&str; 5] = [
+/// Metrics for problems and deletions that this test does not cause. They exist, but are 0.
+const QUIET: [&str; 6] = [
+    "cratekeeper_image_deleted_objects_total",
     "cratekeeper_log_lines_dropped_total",
     "cratekeeper_task_panics_total",
     "cratekeeper_tarball_streams_failed_total",
