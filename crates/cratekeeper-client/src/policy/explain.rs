@@ -152,6 +152,7 @@ mod tests {
         let mut record = json!({
             "name": "foo", "version": "1.0.0", "checksum": "cd", "verdict": "free", "yanked": false,
             "matching_rules": [], "advisories": [], "first_uses": [], "malicious": false,
+            "refused_by": [], "refused_parts": [],
         });
         let fields = fields.as_object().cloned().unwrap_or_default();
         record.as_object_mut().expect("an object").extend(fields);
