@@ -138,6 +138,7 @@ async fn older_records_bundles_and_backups_keep_their_files() {
     let (mut open, mut closed) = tokio::join!(online.start(), air_gapped.start());
     upstream.write("install.sh", "first");
     open.admin().get("/upstream/vendor/install.sh").await.expect_ok("a fixed file");
+    open.admin().recorded("public_file_used", 1).await;
     upstream.write("install.sh", "second");
 
     upstream.write(INDEX, index(2));
