@@ -53,11 +53,11 @@ pub use cluster::{Cluster, rebuild};
 pub use condition::{Diagnosis, Fault};
 pub use disk_condition::DiskCondition;
 pub use leader_task::{LeaderTask, LeaderTurn, Timer};
-pub use node::offline::{EntryId, StoppedNode, VolumeReport};
-pub use node::progress::recorded_sequence;
-pub use node::removal_notice::RemovalNotice;
-pub use node::restore::{has_node, restore, was_interrupted};
-pub use node::volume::needs_another_volume;
+pub use node::integrity::offline::{EntryId, StoppedNode, VolumeReport};
+pub use node::integrity::progress::recorded_sequence;
+pub use node::membership::removal_notice::RemovalNotice;
+pub use node::startup::restore::{has_node, restore, was_interrupted};
+pub use node::startup::volume::needs_another_volume;
 pub use peer::check_peer_certificate;
 pub use store::{Replay, ReplayError};
 

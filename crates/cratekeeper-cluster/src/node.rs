@@ -1,57 +1,15 @@
 //! A node: what it consists of, how it starts Raft, and how it stops.
 
-pub(crate) mod admit;
-pub(crate) mod attended_log;
-pub(crate) mod background;
 mod checked_json;
-mod claim;
-pub(crate) mod clocks;
-mod commit;
-pub(crate) mod corruption;
-pub(crate) mod decision;
-pub(crate) mod disk_watch;
-pub(crate) mod divergence;
 pub(crate) mod downloads;
-pub(crate) mod drain;
-pub(crate) mod elections;
-pub(crate) mod enter;
-pub(crate) mod execute;
-pub(crate) mod feature_level;
 pub(crate) mod gauges;
-mod give_way;
-pub(crate) mod health;
-pub(crate) mod invite;
-pub(crate) mod join;
-mod lanes;
-pub(crate) mod leader;
-pub(crate) mod leaving;
-pub(crate) mod lookup;
+pub(crate) mod integrity;
+pub(crate) mod leadership;
 pub(crate) mod membership;
-pub(crate) mod missing_rows;
-pub(crate) mod missing_voters;
-pub(crate) mod offline;
-pub(crate) mod older_copies;
-mod older_releases;
 pub(crate) mod peer_requests;
-pub(crate) mod progress;
-pub(crate) mod propose;
-pub(crate) mod quorum_contact;
-pub(crate) mod raft_thread;
-pub(crate) mod read;
-pub(crate) mod readiness;
-pub(crate) mod removal;
-pub(crate) mod removal_notice;
-mod replication_checks;
-pub(crate) mod restore;
-pub(crate) mod scrub;
-pub(crate) mod shared_store;
-pub(crate) mod stand_in;
-pub(crate) mod start;
-pub(crate) mod status;
-pub(crate) mod version_log;
-pub(crate) mod visible;
-pub(crate) mod volume;
-mod without_quorum;
+pub(crate) mod serving;
+pub(crate) mod startup;
+pub(crate) mod write;
 
 use std::io;
 use std::sync::{Arc, OnceLock, Weak};
@@ -74,14 +32,17 @@ use crate::cookie_key::CookieKey;
 use crate::disk_condition::DiskCondition;
 use crate::identity::Identity;
 use crate::log_index::LogIndex;
-use crate::node::attended_log::AttendedLog;
-use crate::node::corruption::{corruption_message, while_starting};
-use crate::node::health::Health;
-use crate::node::leader::NamedLeader;
-use crate::node::missing_voters::MissingVoters;
-use crate::node::raft_thread::RaftThread;
-use crate::node::removal_notice::Notices;
-use crate::node::without_quorum::WithoutQuorum;
+use crate::node::integrity::corruption;
+use crate::node::integrity::corruption::{corruption_message, while_starting};
+use crate::node::leadership::attended_log::AttendedLog;
+use crate::node::leadership::leader::NamedLeader;
+use crate::node::membership::removal_notice::Notices;
+use crate::node::serving::health::Health;
+use crate::node::serving::missing_voters::MissingVoters;
+use crate::node::serving::without_quorum::WithoutQuorum;
+use crate::node::startup::background;
+use crate::node::startup::raft_thread::RaftThread;
+use crate::node::write::lanes::Lanes;
 use crate::node_file::NodeFile;
 use crate::peer::{AppliedReport, Dialer, NewestVote, PeerHost, PeerNetwork, Peers};
 use crate::raft::Raft;
@@ -110,7 +71,7 @@ pub(crate) struct Node {
     has_peer_port: bool,
     dialer: Dialer,
     reports: watch::Sender<AppliedReport>,
-    lanes: lanes::Lanes,
+    lanes: Lanes,
     /// What has failed while reading the Raft log.
     log_failures: ReadFailures,
     health: Health,

@@ -7,7 +7,7 @@
 //! - The leader stops renewing when a write has waited 100 ms for the holder, and acknowledges that write after 500 ms.
 //!
 //! So the holder stops serving before a write that it lacks is acknowledged. Heartbeats only extend a lease. To get a new one, the node asks
-//! the leader for a read index, and applies the log up to it. The tasks in `node/quorum_contact.rs` do that.
+//! the leader for a read index, and applies the log up to it. The tasks in `node/serving/quorum_contact.rs` do that.
 //!
 //! ```text
 //!              on_heartbeat

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::Cluster;
 use crate::api::{ClusterStatus, MembershipError, ReadError};
-use crate::node::removal_notice::RemovalNotice;
+use crate::node::membership::removal_notice::RemovalNotice;
 use crate::peer::Change;
 
 impl Cluster {
