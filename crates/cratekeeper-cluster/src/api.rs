@@ -89,6 +89,14 @@ pub type DownloadersOfNodes = BTreeMap<u64, Result<Vec<Bytes>, QuestionError>>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QuestionError;
 
+/// What the claim means to a running node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Claim {
+    Own,
+    Missing,
+    Other,
+}
+
 /// The owner of a tarball store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoreOwner {

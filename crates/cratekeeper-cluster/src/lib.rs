@@ -37,6 +37,8 @@ mod read_lease_tests;
 #[cfg(test)]
 mod restore_tests;
 mod running_time;
+#[expect(dead_code, unreachable_pub, unused_imports, reason = "only compared so far")]
+mod serving;
 #[cfg(feature = "simulation")]
 mod simulated_calls;
 #[cfg(feature = "simulation")]

@@ -75,6 +75,7 @@ pub(crate) struct Node {
     /// What has failed while reading the Raft log.
     log_failures: ReadFailures,
     health: Health,
+    shadow: serving::shadow::Shadow,
     /// Why this node is not in its cluster yet.
     waiting: Mutex<Option<String>>,
     /// Held while this node, as the leader, removes a member.
@@ -203,6 +204,7 @@ impl Node {
         let member = self
             .member()
             .ok_or_else(|| StartError::Refused("the member was just set".to_owned()))?;
+        self.observe(crate::serving::Observation::RaftStarted);
         self.serve_members(member);
         background::start(self);
         Ok(member)
@@ -319,6 +321,9 @@ impl Node {
 
     /// Records why the process must exit. Only the first reason counts.
     pub(crate) fn fail(&self, why: Failure) {
+        if matches!(why, Failure::Refused(_)) {
+            self.observe(crate::serving::Observation::Refused);
+        }
         self.failure.send_if_modified(|failure| {
             let first = failure.is_none();
             failure.get_or_insert(why);

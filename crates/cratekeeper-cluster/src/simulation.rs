@@ -73,6 +73,7 @@ impl NodeInspector {
     pub fn view(&self) -> Option<View> {
         let node = self.node.upgrade()?;
         let member = node.member()?;
+        node.compare_answers();
         let ready = node.readiness().ready;
         let metrics = member.metrics();
         let membership = metrics.membership_config.membership();

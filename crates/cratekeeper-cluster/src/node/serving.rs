@@ -9,5 +9,6 @@ pub(crate) mod quorum_contact;
 mod read;
 mod readiness;
 mod replication_checks;
+pub(crate) mod shadow;
 pub(crate) mod shared_store;
 pub(crate) mod without_quorum;

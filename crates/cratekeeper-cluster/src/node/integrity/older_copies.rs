@@ -134,7 +134,7 @@ impl Node {
             Err(Problem::Fault(fault, why)) => Some((*fault, why.clone())),
             _ => None,
         };
-        self.health.note_fault(Probe::Record, fault);
+        self.note_fault(Probe::Record, fault);
     }
 
     fn record_timeout(&self, while_running: Duration) -> Duration {

@@ -23,6 +23,7 @@ impl Node {
     /// See `Cluster::begin_drain`.
     pub(crate) fn begin_drain(&self) {
         self.health.note_draining();
+        self.observe(crate::serving::Observation::Stopping);
         self.report();
     }
 

@@ -39,6 +39,7 @@ impl Node {
         tracing::info!("this node is being removed from its cluster");
         *self.leaving_until.lock() = Some(Instant::now() + within);
         self.health.note_leaving();
+        self.observe(crate::serving::Observation::Leaving { until: Instant::now() + within });
         self.forfeit_allowance();
         self.report();
         let node = self.clone();

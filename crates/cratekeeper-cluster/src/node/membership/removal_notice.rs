@@ -55,6 +55,7 @@ impl Node {
         }
         notices.current = Some(Announced { expires, held });
         self.health.note_removal_expected(true);
+        self.observe(crate::serving::Observation::RemovalExpected(true));
         drop(notices);
         tracing::info!("this node will be removed from its cluster, and now reports not ready");
         self.report();
@@ -72,6 +73,7 @@ impl Node {
             return;
         }
         self.health.note_removal_expected(false);
+        self.observe(crate::serving::Observation::RemovalExpected(false));
         drop(notices);
         tracing::info!("this node was not removed, and continues");
         self.report();

@@ -27,7 +27,7 @@ pub(crate) async fn keep_deciding(node: Arc<Node>) {
     let (mut was_stalled, mut gave_way) = (false, false);
     loop {
         let commit_wait = node.check_commits(member, &mut commits);
-        node.health.note_fault(Probe::Reads, node.read_error().map(|why| (Fault::DiskReads, why)));
+        node.note_fault(Probe::Reads, node.read_error().map(|why| (Fault::DiskReads, why)));
         let condition = node.health.condition();
         log_stall(&mut was_stalled, condition.disk == DiskCondition::Stalled);
 
@@ -42,6 +42,7 @@ pub(crate) async fn keep_deciding(node: Arc<Node>) {
         let decision = decide(survey, memory);
         memory = decision.memory;
         node.health.note_gives_way(decision.gives_way);
+        node.observe(crate::serving::Observation::StepsAside(decision.gives_way));
         node.report();
         log_decision(&mut gave_way, decision.gives_way);
         if decision.steps_down && !node.is_quorum_full(member) {

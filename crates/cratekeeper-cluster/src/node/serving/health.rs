@@ -27,14 +27,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Each report to the leader repeats the reason of a fault.
 const REASON_BYTES_MAX: usize = 600;
 
-/// What can find a fault, and later its end.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Probe {
-    Record,
-    Commits,
-    Echo,
-    Reads,
-}
+pub(crate) use crate::serving::Probe;
 
 pub(crate) struct Health {
     draining: AtomicBool,
@@ -242,6 +235,10 @@ impl Health {
 
     pub(crate) fn knows_tokens_now(&self) -> bool {
         self.is_recent(*self.confirmed.borrow())
+    }
+
+    pub(crate) fn is_stranded_now(&self) -> bool {
+        self.confirmed.borrow().is_some_and(|confirmed| confirmed.elapsed() > STRANDED_AFTER)
     }
 
     fn is_recent(&self, confirmed: Option<Instant>) -> bool {

@@ -67,6 +67,11 @@ pub(crate) async fn watch(node: Arc<Node>) {
             () = sleep(CHECK_INTERVAL) => {}
         }
         let found = if node.health.has_quorum() { None } else { node.find_missing_voters().await };
+        let missing = found.clone().map(|MissingVoters { voters, lost, silent }| {
+            crate::serving::MissingVoters { voters, lost, silent }
+        });
+        let has_supported_level = node.has_supported_level();
+        node.observe(crate::serving::Observation::Voters { missing, has_supported_level });
         // The quorum may have returned in the meantime.
         node.note_missing_voters(found.filter(|_| !node.health.has_quorum()));
         node.report();
@@ -120,6 +125,7 @@ impl Node {
 
     /// Called when a quorum follows a leader again. From then on, this node may lack newer changes.
     pub(crate) fn forget_missing_voters(&self) {
+        self.observe(crate::serving::Observation::LeaderAnswered);
         *self.missing_voters.lock() = None;
     }
 }

@@ -70,6 +70,14 @@ pub(crate) async fn watch_lease(node: Arc<Node>) {
         node.share_time();
         lease.tick();
         node.host.delays.tick();
+        if let Some(member) = node.member() {
+            if member.network.is_refused() {
+                node.observe(crate::serving::Observation::Refused);
+            }
+            let lag_entries = super::readiness::lag_of(&member.metrics());
+            let lacks_commits = !node.has_applied_known_commits(member);
+            node.observe(crate::serving::Observation::Tick { lag_entries, lacks_commits });
+        }
         if node.delay().is_some() {
             lease.note_delay();
         } else if lease.is_behind() || !node.health.knows_tokens_now() {
@@ -139,6 +147,7 @@ async fn request_read_index(node: &Node, keeps_up: bool) -> bool {
         if node.host.delays.waits_for_disk()
             && answered.elapsed() >= read_lease::READ_INDEX_TIMEOUT / 2
         {
+            node.observe(crate::serving::Observation::OnlyOwnDiskSlow);
             node.host.delays.note_outage();
         }
         return false;

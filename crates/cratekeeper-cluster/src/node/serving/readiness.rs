@@ -296,7 +296,7 @@ impl Node {
 }
 
 /// Number of log entries that exist, here or in the cluster, and are not applied on this node.
-fn lag_of(metrics: &Metrics) -> u64 {
+pub(super) fn lag_of(metrics: &Metrics) -> u64 {
     let applied = metrics.last_applied.map_or(0, |id| id.index);
     let committed = metrics.cluster_committed.map_or(0, |id| id.index);
     let known = metrics.last_log_index.unwrap_or(0).max(committed);

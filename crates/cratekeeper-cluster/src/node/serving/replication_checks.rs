@@ -41,7 +41,7 @@ impl Node {
         let why =
             "a quorum answers its heartbeats, but has accepted no log entry for over 20 seconds";
         let fault = (waited > DISK_WAIT_MAX).then(|| (Fault::Replication, why.to_owned()));
-        self.health.note_fault(Probe::Commits, fault);
+        self.note_fault(Probe::Commits, fault);
         waited
     }
 
@@ -57,7 +57,7 @@ impl Node {
             && is_heard().await;
 
         let why = "small messages arrive, but large ones do not";
-        self.health.note_fault(Probe::Echo, are_lost.then(|| (Fault::Replication, why.to_owned())));
+        self.note_fault(Probe::Echo, are_lost.then(|| (Fault::Replication, why.to_owned())));
     }
 }
 

@@ -81,6 +81,15 @@ pub(crate) async fn keep_comparing(node: Arc<Node>) {
     let (mut since, mut count) = (Instant::now(), 0_u32);
     while !node.stopping.is_cancelled() {
         let compared = node.compare_store(member, &mut agreed, &last).await;
+        use crate::serving::Comparison as New;
+        node.observe(crate::serving::Observation::Compared(match &compared {
+            Comparison::NoLeader => New::NoLeader,
+            Comparison::Same => New::Same,
+            Comparison::Different { other } => New::Different { other: *other },
+            Comparison::Away(why) => New::Away(why.clone()),
+            Comparison::Unknown(why) => New::Unknown(why.clone()),
+            Comparison::Leads => New::Leads,
+        }));
         if discriminant(&compared) != discriminant(&last) {
             (since, count) = (Instant::now(), 0);
         }

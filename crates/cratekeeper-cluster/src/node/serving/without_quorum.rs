@@ -74,6 +74,10 @@ impl Node {
     /// Records that this node has applied everything acknowledged before `asked`.
     pub(crate) fn note_confirmed(&self, asked: Instant) {
         self.health.note_confirmed(asked);
+        self.observe(crate::serving::Observation::Confirmed {
+            asked,
+            quorum_ms: self.state.clock.now_ms(),
+        });
         let renews = !self.options.reads_without_quorum.is_zero()
             && self.health.has_caught_up()
             && !self.is_disqualified();
@@ -90,6 +94,7 @@ impl Node {
     }
 
     pub(crate) fn note_newest_copy(&self) {
+        self.observe(crate::serving::Observation::OwnRecord);
         self.without_quorum.lock().is_newest_copy = true;
     }
 
@@ -100,6 +105,7 @@ impl Node {
 
     /// Like `forfeit_allowance`, but also before the file is loaded, or right before the process exits.
     pub(crate) fn erase_confirmation(&self) {
+        self.observe(crate::serving::Observation::DataInDoubt);
         self.forfeit_allowance();
         saving::remove(self);
     }

@@ -91,6 +91,7 @@ pub(crate) async fn catch_up(node: Arc<Node>) {
             && !node.is_leaving()
         {
             node.health.note_caught_up();
+            node.observe(crate::serving::Observation::CaughtUp);
             node.note_confirmed(asked);
             node.report();
             warn_of_another_role(&node);

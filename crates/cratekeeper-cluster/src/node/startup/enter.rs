@@ -107,6 +107,7 @@ impl Node {
 
     /// Logs each reason once, and shows it to probes.
     pub(crate) fn report_waiting(&self, why: String) {
+        self.observe(crate::serving::Observation::Waiting(why.clone()));
         let mut waiting = self.waiting.lock();
         if waiting.as_ref() != Some(&why) {
             tracing::warn!(why, "waiting to join the cluster");

@@ -155,6 +155,7 @@ impl Node {
             predecessor: None.into(),
         });
         Arc::new(Node {
+            shadow: crate::node::serving::shadow::Shadow::new(&options),
             options,
             file,
             state: Arc::new(stores.state),

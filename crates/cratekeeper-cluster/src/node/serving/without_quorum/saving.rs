@@ -35,6 +35,11 @@ pub(super) fn load(node: &Node) -> Option<Allowance> {
     let fits = file.incarnation == node.member()?.identity.incarnation
         && file.history == history
         && file.applied <= node.state.applied();
+    use crate::node::serving::shadow::{converted, moment};
+    let saved = crate::serving::GracePeriod::restore(converted(&file.allowance)?, moment());
+    if let Some(saved) = saved.filter(|_| fits) {
+        node.observe(crate::serving::Observation::SavedGracePeriod(saved));
+    }
     Allowance::restore(file.allowance, Moment::now()).filter(|_| fits)
 }
 

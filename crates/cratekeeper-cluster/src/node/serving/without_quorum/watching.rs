@@ -64,6 +64,19 @@ async fn look(node: &Node, member: &JoinedNode, confirmations: u64) -> Result<()
         Some(holder) => node.is_own_claim(holder).map_err(|error| with_causes(&error))?,
         None => false,
     };
+    let claim = match &holder {
+        None => crate::Claim::Missing,
+        Some(_) if is_own_store => crate::Claim::Own,
+        Some(_) => crate::Claim::Other,
+    };
+    node.observe(crate::serving::Observation::Claim { began, claim: Some(claim) });
+    if is_own_store && let Ok(record) = &record {
+        let (me, sequence, applied) =
+            (member.identity.node, node.state.newest(), node.state.applied());
+        let has_passed = record.as_ref().is_some_and(|it| it.has_passed(me, sequence, applied));
+        let record = record.as_ref().and_then(crate::node::serving::shadow::converted);
+        node.observe(crate::serving::Observation::QuorumRecord { began, record, has_passed });
+    }
     // A cluster continues without its claim, so an election must not cut off all of its nodes.
     if !is_own_store && (node.health.has_quorum() || node.delay().is_some()) {
         return Ok(());
