@@ -162,7 +162,7 @@ const CLUSTER_LAYERS: Layers = Layers {
         "node_file raft",
         "snapshot",
         "store",
-        "delays raft_types",
+        "delays raft_types serving",
         "api fitness net",
         "condition",
         "disk_condition read_lease",

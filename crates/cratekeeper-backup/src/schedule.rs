@@ -92,7 +92,7 @@ impl ScheduledBackups<'_> {
 
 impl LeaderTask for ScheduledBackups<'_> {
     fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
-        (cluster.is_leader() && cluster.readiness().ready).then(|| cluster.time_ms())
+        cluster.is_ready_leader().then(|| cluster.time_ms())
     }
 
     fn run(&mut self, turn: LeaderTurn) -> BoxFuture<'_, Duration> {

@@ -1,5 +1,6 @@
 //! Types for the callers of [`Cluster`](crate::Cluster): options, requests, results and errors.
 
+mod claim;
 mod store_use;
 mod usage;
 
@@ -22,6 +23,7 @@ use tokio::sync::OnceCell;
 
 use cratekeeper_base::{TASK_PANICKED, with_causes};
 
+pub use claim::{Claim, Lineage, StoreOwner};
 pub use store_use::StoreUse;
 pub use usage::{ByteHistory, MirrorUsage, MirroredTarball, PackageUsage, StoreUsage};
 
@@ -29,7 +31,7 @@ pub type CheckFuture<'a> = BoxFuture<'a, Result<(), StoreProblem>>;
 /// Called with the expected owner of the tarball store.
 pub type StoreCheck = Arc<dyn Fn(StoreOwner) -> CheckFuture<'static> + Send + Sync>;
 
-/// Ownership of the tarball store. Each check gets the expected owner.
+/// What the cluster needs from the tarball store, apart from its records. Each check gets the expected owner.
 pub trait StoreOwnership: Send + Sync {
     /// Called before founding. Claims the store for the cluster, or returns why it cannot.
     fn claim(&self, owner: StoreOwner) -> CheckFuture<'_>;
@@ -40,8 +42,14 @@ pub trait StoreOwnership: Send + Sync {
     /// Called when a node starts again with its volume. Checks that no other history has taken over the store.
     fn confirm(&self, owner: StoreOwner) -> CheckFuture<'_>;
 
-    /// Called while no leader confirms the node. Returns who has claimed the store, or fails within seconds.
-    fn holder(&self) -> RecordFuture<Option<StoreOwner>>;
+    /// Called while the node runs. Reads the claim, and reports a problem with it to the operator. The leader completes a provisional one.
+    fn review_claim(&self, lineage: Lineage, leads: bool) -> RecordFuture<Claim>;
+
+    /// Called every few seconds. Tries an upload if the last one has failed. With `is_due`, it also looks for uploads that hang.
+    fn test_uploads(&self, is_due: bool) -> BoxFuture<'_, ()>;
+
+    /// Why uploads fail at the moment, if this node knows a reason.
+    fn upload_problem(&self) -> Option<String>;
 
     /// Called while the node runs. The node must store no tarballs until this is called with [`StoreUse::Shared`].
     fn restrict(&self, state: &StoreUse);
@@ -88,25 +96,6 @@ pub type DownloadersOfNodes = BTreeMap<u64, Result<Vec<Bytes>, QuestionError>>;
 /// A node has not answered a question.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QuestionError;
-
-/// What the claim means to a running node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Claim {
-    Own,
-    Missing,
-    Other,
-}
-
-/// The owner of a tarball store.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StoreOwner {
-    pub cluster: String,
-    /// `None` if it is unknown, or if the store is being claimed for the first history of a cluster.
-    pub history: Option<String>,
-    /// Incarnation of the volume that founds the first history of a cluster. After everything was lost, another empty volume may have the
-    /// same configuration. It must not found the cluster again.
-    pub founder: Option<String>,
-}
 
 #[cfg(test)]
 impl Records {
@@ -343,9 +332,6 @@ pub enum ReadError {
     /// The node has not joined a cluster, or is not yet caught up.
     #[error("this node is not ready")]
     NotReady,
-    /// Blob storage has shown that the registry continues without this node.
-    #[error("this node is cut off from the others")]
-    CutOff,
 }
 
 impl From<tokio::task::JoinError> for ReadError {
@@ -644,14 +630,10 @@ pub struct Check {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Readiness {
-    /// The node can serve reads and forward writes. It is in the committed membership, has caught up since its start, is not draining, and
-    /// does not lag much.
+    /// All checks have passed.
     pub ready: bool,
-    /// Writes would succeed: `ready` and a leader is known.
-    pub write_ready: bool,
     /// Why the node is not ready, as text.
     pub reason: String,
-    /// All checks for `ready`, in order. The last one is the additional check for `write_ready`.
     pub checks: Vec<Check>,
 }
 

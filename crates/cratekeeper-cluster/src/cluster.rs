@@ -14,6 +14,7 @@ mod releases;
 mod retention;
 mod sboms;
 mod search;
+mod serving;
 mod usage;
 mod version_changes;
 mod version_log;
@@ -28,10 +29,9 @@ use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use crate::api::{
-    CommandOutcome, Delay, DryRunEvents, ExecuteError, Failure, MembershipError, NodeOptions,
-    ReadError, Readiness, RebuildOutcome, Request, StartError, StoreOwner,
+    CommandOutcome, DryRunEvents, ExecuteError, Failure, Lineage, MembershipError, NodeOptions,
+    ReadError, RebuildOutcome, Request, StartError,
 };
-use crate::condition::Fault;
 use crate::node::gauges::Gauges;
 use crate::node::{Node, storage};
 use crate::store;
@@ -82,62 +82,9 @@ impl Cluster {
         self.node.dry_run(request, deadline).boxed()
     }
 
-    /// Whether the read lease lets this node answer from its own data. If not, call `wait_current` first.
-    pub fn is_current(&self) -> bool {
-        self.node.lease().permits_reads()
-    }
-
-    /// Returns when this node has everything that was acknowledged before the call, or when no leader has answered for 1.6 seconds. Fails
-    /// if the node still lacks something then, or is cut off. While the node catches up after its start, this returns immediately, because
-    /// each query checks that.
-    pub fn wait_current(&self) -> BoxFuture<'_, Result<(), ReadError>> {
-        self.node.wait_current().boxed()
-    }
-
-    /// Why the cluster is slow, if it is. During that time, `wait_current`, `knows_tokens` and `barrier` wait beyond their limits. A delay
-    /// lasts at most a minute.
-    pub fn delay(&self) -> Option<Delay> {
-        self.node.delay()
-    }
-
-    /// Whether a quorum has confirmed the state of this node in the last seconds. False while the node catches up after its start.
-    pub fn has_quorum(&self) -> bool {
-        self.node.health().has_quorum()
-    }
-
-    /// How much longer this node may serve reads without a quorum. `None` unless it does so now.
-    pub fn reads_without_quorum_left(&self) -> Option<Duration> {
-        self.node.reads_without_quorum_left()
-    }
-
-    /// Whether blob storage has shown that the registry continues without this node. Reads then fail until a leader confirms it.
-    pub fn is_cut_off(&self) -> bool {
-        self.node.cut_off().is_some()
-    }
-
-    /// Returns whether `holder` is this cluster with its current history. Another registry with the same ID may have claimed an emptied store.
-    /// The provisional claim of a refill does not count.
-    pub fn is_own_claim(&self, holder: &StoreOwner) -> Result<bool, ReadError> {
-        self.node.is_own_claim(holder)
-    }
-
-    /// Whether the disk has enough free space. Without it, a node accepts no changes, and no uploads that belong to a change.
-    pub fn has_room(&self) -> bool {
-        self.node.health().has_room()
-    }
-
-    /// Whether the last check of blob storage could not read from it. The checks are ten seconds apart.
-    pub fn lacks_blob_storage(&self) -> bool {
-        self.node.health().diagnosis().fault == Some(Fault::BlobReads)
-    }
-
-    pub fn readiness(&self) -> Readiness {
-        self.node.readiness()
-    }
-
-    /// Like `readiness`, but `write_ready` is only true if a quorum confirms the leader now. This takes at most a second.
-    pub fn readiness_for_writes(&self) -> BoxFuture<'_, Readiness> {
-        self.node.readiness_for_writes().boxed()
+    /// The history of this node and where it comes from, to check a claim of blob storage.
+    pub fn lineage(&self) -> Result<Lineage, ReadError> {
+        self.node.lineage()
     }
 
     /// When this succeeds, everything acknowledged before the call is applied on this node. Concurrent calls share one question to the leader, so
@@ -149,11 +96,6 @@ impl Cluster {
     /// When this succeeds, clients of all nodes see what this leader has applied. Fails on other nodes.
     pub fn wait_visible(&self, deadline: Instant) -> BoxFuture<'_, Result<(), ExecuteError>> {
         self.node.wait_applied_visible(deadline).boxed()
-    }
-
-    /// Checks that the Raft core is running and the storage answers. The quorum, the leader and other nodes do not matter.
-    pub fn alive(&self) -> BoxFuture<'_, Result<(), String>> {
-        self.node.alive().boxed()
     }
 
     /// Current measurements of this node. This reads several directories, so do not call it for every request.
@@ -217,7 +159,7 @@ impl Cluster {
     /// Returns what was found on this node. Before the node has caught up once, something that is missing may exist on others, so this is
     /// an error.
     fn found<T>(&self, found: Option<T>) -> Result<Option<T>, ReadError> {
-        if found.is_some() || self.node.health().has_caught_up() {
+        if found.is_some() || self.node.serving().has_complete_data() {
             Ok(found)
         } else {
             Err(ReadError::NotReady)
@@ -226,11 +168,7 @@ impl Cluster {
 
     /// For lists, which could be incomplete before. After the loss of a quorum, no node has a longer one.
     pub fn must_have_caught_up(&self) -> Result<(), ReadError> {
-        if self.node.health().has_caught_up() || self.node.is_left_behind() {
-            Ok(())
-        } else {
-            Err(ReadError::NotReady)
-        }
+        if self.node.serving().has_complete_lists() { Ok(()) } else { Err(ReadError::NotReady) }
     }
 }
 

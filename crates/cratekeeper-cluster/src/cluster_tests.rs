@@ -15,6 +15,7 @@ use cratekeeper_domain::{
     UsedVersion, Version, Visibility, parse_upstream_file,
 };
 use cratekeeper_wire::pb::state::TokenRow;
+use futures::future::BoxFuture;
 use prost::Message;
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use tempfile::TempDir;
@@ -22,9 +23,9 @@ use tokio::time::Instant;
 
 use crate::store::{Database, Family, StagedWrites};
 use crate::{
-    CheckFuture, Cluster, ExecuteError, MembershipError, NodeOptions, PeerTls, RaftOptions,
-    ReadError, RecordFuture, Request, Start, StartError, StoreOwner, StoreOwnership, StoreProblem,
-    StoreUse, UpstreamFile, rebuild,
+    CheckFuture, Claim, Cluster, ExecuteError, Lineage, MembershipError, NodeOptions, PeerTls,
+    RaftOptions, ReadError, RecordFuture, Request, Start, StartError, StoreOwner, StoreOwnership,
+    StoreProblem, StoreUse, UpstreamFile, rebuild,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -154,8 +155,16 @@ impl Place {
 struct NoStore;
 
 impl StoreOwnership for NoStore {
-    fn holder(&self) -> RecordFuture<Option<StoreOwner>> {
+    fn review_claim(&self, _: Lineage, _: bool) -> RecordFuture<Claim> {
         Box::pin(async { Err("this test has no blob storage".to_owned()) })
+    }
+
+    fn test_uploads(&self, _: bool) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
+    fn upload_problem(&self) -> Option<String> {
+        None
     }
 
     fn claim(&self, _: StoreOwner) -> CheckFuture<'_> {
@@ -220,7 +229,7 @@ async fn nodes_agree_on_one_history_and_detect_a_changed_one() {
         create_account(node, &format!("account-{number}")).await.expect("created");
     }
     // Each request passes this check, because the leader waits only briefly for a slow follower.
-    for node in nodes.iter().filter(|node| !node.is_current()) {
+    for node in &nodes {
         node.wait_current().await.expect("it catches up");
     }
     let histories: Vec<_> = nodes.iter().map(chain).collect();
@@ -321,8 +330,16 @@ struct LateStore {
 }
 
 impl StoreOwnership for LateStore {
-    fn holder(&self) -> RecordFuture<Option<StoreOwner>> {
+    fn review_claim(&self, _: Lineage, _: bool) -> RecordFuture<Claim> {
         Box::pin(async { Err("this test has no blob storage".to_owned()) })
+    }
+
+    fn test_uploads(&self, _: bool) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
+    fn upload_problem(&self) -> Option<String> {
+        None
     }
 
     fn claim(&self, _: StoreOwner) -> CheckFuture<'_> {

@@ -1,5 +1,5 @@
-//! Tells a slow cluster from a broken one. While there are signs of an election, a slow disk or a paused process, requests keep waiting and
-//! the node stays ready. And time in which Raft could not run is no reason for an election.
+//! Notices signs of an election, a slow disk or a paused process. `ServingState` decides whether requests wait for them. And time in which
+//! Raft could not run is no reason for an election.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -12,8 +12,6 @@ use crate::read_lease::TICK;
 
 /// A delay is over after this time without a sign of it. That is enough to ask the leader.
 const OVER_AFTER: Duration = Duration::from_millis(1500);
-/// After this time without progress, a delay counts as an outage.
-const DELAY_MAX: Duration = Duration::from_secs(60);
 const SIGN_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
@@ -37,8 +35,6 @@ struct History {
     resigned_until: Instant,
     /// Only the first pause since a leader was last heard begins a time without elections. Otherwise, a busy machine would never hold an election.
     has_paused: bool,
-    /// When a quorum last confirmed this node. `None` during an outage.
-    progressed: Option<Instant>,
     /// When this node last waited for its own disk.
     waited: Option<Instant>,
     newest: Option<Signs>,
@@ -76,7 +72,6 @@ impl Delays {
                 quiet_until: now,
                 resigned_until: now,
                 has_paused: false,
-                progressed: None,
                 waited: None,
                 newest: None,
             }),
@@ -113,17 +108,9 @@ impl Delays {
         self.with_history(|history| Instant::now() < history.resigned_until)
     }
 
-    /// Records that a quorum has confirmed this node, however slowly.
-    pub(crate) fn note_progress(&self) {
-        self.with_history(|history| {
-            history.has_paused = false;
-            history.progressed = Some(Instant::now());
-        });
-    }
-
-    /// Records that clients should use another node. Until the next progress, no delay changes that.
-    pub(crate) fn note_outage(&self) {
-        self.with_history(|history| history.progressed = None);
+    /// Call this when a quorum has confirmed this node, however slowly.
+    pub(crate) fn forget_pause(&self) {
+        self.with_history(|history| history.has_paused = false);
     }
 
     /// Records that Raft continues after it has stood still for this long.
@@ -157,15 +144,7 @@ impl Delays {
         waited.is_some_and(|waited| waited.elapsed() <= 2 * SIGN_INTERVAL)
     }
 
-    /// The delay for which requests should wait, if any.
-    pub(crate) fn current(&self) -> Option<Delay> {
-        let (signs, progressed) =
-            self.with_history(|history| (history.signs(), history.progressed));
-        let cause = signs?.cause;
-        (progressed?.elapsed() <= DELAY_MAX).then_some(cause)
-    }
-
-    /// Like `current`, but also a delay that has become an outage.
+    /// The delay of which there has just been a sign.
     pub(crate) fn cause(&self) -> Option<Delay> {
         self.with_history(|history| history.signs().map(|signs| signs.cause))
     }
@@ -230,21 +209,19 @@ mod tests {
     use tokio::time::advance;
 
     use super::*;
-    use crate::disk_condition::DISK_WAIT_MAX;
 
     const SECOND: Duration = Duration::from_secs(1);
 
     #[tokio::test(start_paused = true)]
     async fn pauses_postpone_the_election_until_the_node_has_run_for_a_while() {
         let delays = Delays::default();
-        delays.note_progress();
         delays.tick();
         assert!(delays.allows_election());
 
         advance(2 * SECOND).await;
         assert!(!delays.allows_election(), "no tick has seen the pause yet");
         assert!(delays.allows_heartbeat(Some(2 * SECOND)));
-        assert_eq!(delays.current(), Some(Delay::Pause));
+        assert_eq!(delays.cause(), Some(Delay::Pause));
 
         advance(SECOND).await;
         assert!(!delays.allows_election(), "the node has hardly run since");
@@ -262,17 +239,6 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn no_delay_ends_an_outage() {
-        let delays = Delays::default();
-        delays.note_progress();
-        delays.note_outage();
-
-        delays.wait_for_disk(sleep(DISK_WAIT_MAX + 5 * SECOND)).await;
-        assert_eq!(delays.current(), None);
-        assert_eq!(delays.cause(), Some(Delay::SlowDisk));
-    }
-
-    #[tokio::test(start_paused = true)]
     async fn a_leader_without_a_quorum_withholds_heartbeats() {
         let delays = Delays::default();
         advance(10 * SECOND).await;
@@ -282,21 +248,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_delay_without_progress_becomes_an_outage() {
+    async fn the_first_cause_explains_later_signs() {
         let delays = Delays::default();
-        delays.note_progress();
         delays.wait_for_disk(sleep(SECOND)).await;
-        assert_eq!(delays.current(), Some(Delay::SlowDisk));
-
-        for _ in 0..60 {
-            advance(SECOND).await;
-            delays.note(Delay::Election);
-        }
-        assert_eq!(delays.current(), None);
+        advance(SECOND).await;
+        delays.note(Delay::Election);
         assert_eq!(delays.cause(), Some(Delay::SlowDisk));
 
-        delays.note_progress();
-        assert_eq!(delays.current(), Some(Delay::SlowDisk));
         advance(2 * SECOND).await;
         assert_eq!(delays.cause(), None);
     }

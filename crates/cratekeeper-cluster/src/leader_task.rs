@@ -14,7 +14,7 @@ pub trait LeaderTask: Send {
     /// Returns the time of the cluster, or `None` while this node must not run the task. A task that deletes must use
     /// [`Cluster::deletion_time_ms`].
     fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
-        (cluster.is_leader() && cluster.has_quorum()).then(|| cluster.time_ms())
+        cluster.leads_quorum().then(|| cluster.time_ms())
     }
 
     /// A change of this number ends the pause.

@@ -37,7 +37,6 @@ mod read_lease_tests;
 #[cfg(test)]
 mod restore_tests;
 mod running_time;
-#[expect(dead_code, unreachable_pub, unused_imports, reason = "only compared so far")]
 mod serving;
 #[cfg(feature = "simulation")]
 mod simulated_calls;
@@ -61,6 +60,7 @@ pub use node::membership::removal_notice::RemovalNotice;
 pub use node::startup::restore::{has_node, restore, was_interrupted};
 pub use node::startup::volume::needs_another_volume;
 pub use peer::check_peer_certificate;
+pub use serving::{Admission, BuildOutlook, Reason, RequestKind};
 pub use store::{Replay, ReplayError};
 
 /// Release of this node, as reported to other nodes.

@@ -12,6 +12,7 @@ pub(crate) mod startup;
 pub(crate) mod write;
 
 use std::io;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -25,11 +26,12 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::api::{
-    Delay, DownloadersReader, DownloadsReader, Failure, NodeOptions, RaftOptions, StartError,
+    DownloadersReader, DownloadsReader, Failure, NodeOptions, RaftOptions, StartError,
 };
 use crate::clock::millis;
 use crate::cookie_key::CookieKey;
-use crate::disk_condition::DiskCondition;
+use crate::disk_condition::{DiskCondition, PendingWrites};
+use crate::disk_space::Room;
 use crate::identity::Identity;
 use crate::log_index::LogIndex;
 use crate::node::integrity::corruption;
@@ -37,9 +39,7 @@ use crate::node::integrity::corruption::{corruption_message, while_starting};
 use crate::node::leadership::attended_log::AttendedLog;
 use crate::node::leadership::leader::NamedLeader;
 use crate::node::membership::removal_notice::Notices;
-use crate::node::serving::health::Health;
-use crate::node::serving::missing_voters::MissingVoters;
-use crate::node::serving::without_quorum::WithoutQuorum;
+use crate::node::serving::observing::SharedServingState;
 use crate::node::startup::background;
 use crate::node::startup::raft_thread::RaftThread;
 use crate::node::write::lanes::Lanes;
@@ -51,6 +51,7 @@ use crate::raft::proposals::Proposals;
 use crate::raft::state_machine::StateMachine;
 use crate::raft_types;
 use crate::read_lease::ReadLease;
+use crate::serving::Observation;
 use crate::snapshot::Snapshots;
 use crate::store::ReadFailures;
 use crate::store::{State, background_error};
@@ -74,10 +75,14 @@ pub(crate) struct Node {
     lanes: Lanes,
     /// What has failed while reading the Raft log.
     log_failures: ReadFailures,
-    health: Health,
-    shadow: serving::shadow::Shadow,
-    /// Why this node is not in its cluster yet.
-    waiting: Mutex<Option<String>>,
+    serving: SharedServingState,
+    /// Free space on the disk of the data directory.
+    room: watch::Sender<Room>,
+    pub(crate) writes: PendingWrites,
+    /// An idle node writes nothing to its blob storage. Without a test, it would never learn that it shares another node's fault.
+    wants_write_test: AtomicBool,
+    /// The committed membership has contained this node since its start. If it no longer does, the node was removed.
+    was_member: AtomicBool,
     /// Held while this node, as the leader, removes a member.
     removing: tokio::sync::Mutex<()>,
     /// Announcements that this node will be removed.
@@ -85,11 +90,6 @@ pub(crate) struct Node {
     /// Set by the server, which counts downloads.
     downloads_reader: Mutex<Option<DownloadsReader>>,
     downloaders_reader: Mutex<Option<DownloadersReader>>,
-    /// When the removal of this node from its cluster must be over.
-    leaving_until: Mutex<Option<Instant>>,
-    /// Set while this node has no contact with a quorum.
-    missing_voters: Mutex<Option<Arc<MissingVoters>>>,
-    without_quorum: Mutex<WithoutQuorum>,
     failure: watch::Sender<Option<Failure>>,
     stopping: CancellationToken,
     thread: RaftThread,
@@ -128,22 +128,12 @@ impl Node {
         &self.state
     }
 
-    pub(crate) fn health(&self) -> &Health {
-        &self.health
-    }
-
     pub(crate) fn lease(&self) -> &ReadLease {
         &self.host.lease
     }
 
     pub(crate) fn cookie_key(&self) -> &CookieKey {
         &self.host.cookie_key
-    }
-
-    /// See `Cluster::delay`.
-    pub(crate) fn delay(&self) -> Option<Delay> {
-        let delay = self.host.delays.current();
-        delay.filter(|_| !self.stopping.is_cancelled())
     }
 
     /// Database of the log, while Raft has it open. Only read from it.
@@ -204,7 +194,7 @@ impl Node {
         let member = self
             .member()
             .ok_or_else(|| StartError::Refused("the member was just set".to_owned()))?;
-        self.observe(crate::serving::Observation::RaftStarted);
+        self.observe(Observation::RaftStarted);
         self.serve_members(member);
         background::start(self);
         Ok(member)
@@ -289,9 +279,9 @@ impl Node {
             applied_index: progress.applied,
             sequence: progress.sequence,
             ready: self.readiness().ready,
-            draining: self.health.is_draining(),
-            disk: self.health.disk(),
-            diagnosis: self.health.diagnosis(),
+            draining: self.serving().is_draining(),
+            disk: self.disk(),
+            diagnosis: self.diagnosis(),
             cannot_call_leader: self.cannot_call_leader(),
             ..reported
         }
@@ -322,7 +312,7 @@ impl Node {
     /// Records why the process must exit. Only the first reason counts.
     pub(crate) fn fail(&self, why: Failure) {
         if matches!(why, Failure::Refused(_)) {
-            self.observe(crate::serving::Observation::Refused);
+            self.observe(Observation::Refused);
         }
         self.failure.send_if_modified(|failure| {
             let first = failure.is_none();
@@ -341,6 +331,11 @@ impl Node {
         why.unwrap_or_else(|| Failure::Broken("the node is gone".to_owned()))
     }
 
+    /// Sleeps, and returns false as soon as the node stops.
+    pub(crate) async fn runs_after(&self, pause: Duration) -> bool {
+        timeout(pause, self.stopping.cancelled()).await.is_err()
+    }
+
     /// See `Cluster::shutdown`.
     pub(crate) async fn shutdown(&self) {
         self.stopping.cancel();
@@ -350,7 +345,7 @@ impl Node {
             tracing::warn!("Raft did not stop in time");
         }
         point!("stop-raft-stopped");
-        if self.health.disk() >= DiskCondition::Slow {
+        if self.disk() >= DiskCondition::Slow {
             tracing::warn!("the disk does not respond; the next start replays the log");
         } else if let Err(error) = self.state.live().flush() {
             tracing::warn!(%error, "cannot flush the state; the next start replays the log");

@@ -14,6 +14,10 @@ mod observation;
 mod quorum_record;
 mod readiness;
 mod signals;
+#[cfg(test)]
+mod table_tests;
+#[cfg(test)]
+mod transition_tests;
 
 use std::time::Duration;
 

@@ -73,7 +73,6 @@ impl NodeInspector {
     pub fn view(&self) -> Option<View> {
         let node = self.node.upgrade()?;
         let member = node.member()?;
-        node.compare_answers();
         let ready = node.readiness().ready;
         let metrics = member.metrics();
         let membership = metrics.membership_config.membership();
@@ -97,7 +96,7 @@ impl NodeInspector {
             learners: membership.non_write_voter_ids().collect(),
             sequence: node.state().progress().borrow().sequence,
             ready,
-            disk_wait: node.health().writes.longest_wait(),
+            disk_wait: node.writes.longest_wait(),
         })
     }
 

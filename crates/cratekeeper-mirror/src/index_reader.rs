@@ -96,7 +96,7 @@ impl IndexReader {
         last: Option<CheckedFile>,
     ) -> Result<CheckedFile, MirrorFailure> {
         // No answer could be recorded, so every client would wait for the same file again.
-        if self.cluster.reads_without_quorum_left().is_some() {
+        if self.cluster.grace_period_left().is_some() {
             return Err(MirrorFailure::here(&NO_MAJORITY, krate.lower_name(), krate.upstream()));
         }
 

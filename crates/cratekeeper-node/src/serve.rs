@@ -145,7 +145,6 @@ impl Node {
         let drain = Arc::new(Drain::new(cluster.clone(), settings.drain));
         let ops = ops::router(Ops {
             cluster: cluster.clone(),
-            store: app.store.clone(),
             yielding_cache,
             metrics: metrics.clone(),
             drain: drain.clone(),

@@ -57,6 +57,27 @@ impl Store {
         Box::pin(self.call("claimed_by", Box::pin(claimed_by)))
     }
 
+    /// Like [`Store::claimed_by`], but also notices if the claim returns or changes.
+    pub async fn watch_claim(&self) -> Result<Option<String>, StoreError> {
+        let found = self.claimed_by().await;
+        let claim = match &found {
+            Ok(claim) => claim.clone(),
+            // A directory that has lost its claim fails like one that is not mounted.
+            Err(_) if self.is_directory() => None,
+            Err(_) => return found,
+        };
+        let previous = self.condition().last_claim.lock().replace(claim.clone());
+        if claim.is_some() && previous.is_some_and(|it| it != claim) {
+            self.condition().was_replaced.store(true, Ordering::Relaxed);
+        }
+        found
+    }
+
+    /// Returns whether the claim has returned or changed since the last call. The store may then lack files that it had before.
+    pub fn take_replacement(&self) -> bool {
+        self.condition().was_replaced.swap(false, Ordering::Relaxed)
+    }
+
     /// Fails if no cluster has claimed this store, because then it is not the store that the other nodes use. Checks until it has
     /// seen a claim once.
     pub(crate) async fn must_be_claimed(&self) -> Result<(), StoreError> {

@@ -1,7 +1,7 @@
 //! What is wrong with a tarball store, as far as this node knows. Operators see it, and nothing is stored where it would be lost.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -44,6 +44,9 @@ pub(crate) struct Condition {
     pub(crate) restriction: watch::Sender<Option<Restriction>>,
     /// The other problems, each with a message for the operator.
     troubles: Mutex<BTreeMap<StoreProblemKind, String>>,
+    /// `None` before the first read of the claim.
+    pub(crate) last_claim: Mutex<Option<Option<String>>>,
+    pub(crate) was_replaced: AtomicBool,
     /// Free space that writes leave on a volume.
     pub(crate) reserve_bytes: AtomicU64,
 }

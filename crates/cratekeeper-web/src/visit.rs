@@ -5,8 +5,9 @@ use std::sync::{Arc, OnceLock};
 use axum::body::Body;
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
+use cratekeeper_cluster::{BuildOutlook, Reason};
 use cratekeeper_domain::{Format, RequestId, Scope, Visibility};
-use cratekeeper_http::api::cluster::verdict::outage_notice;
+use cratekeeper_http::api::cluster::verdict::about_builds;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::{Caller, unconfirmed, visibility_for};
 use cratekeeper_http::request::cookies;
@@ -341,10 +342,12 @@ impl Visit {
 }
 
 fn warning(app: &App) -> Option<String> {
-    match outage_notice(app) {
-        Some(notice) if app.cluster.is_cut_off() => Some(notice),
-        Some(notice) => Some(format!("{NO_MAJORITY} {notice}")),
-        None => (!app.cluster.knows_tokens_now()).then(|| NO_MAJORITY.to_owned()),
+    let outlook = app.cluster.build_outlook();
+    match outlook {
+        BuildOutlook::Work => None,
+        BuildOutlook::Fail(Reason::Partitioned) => Some(about_builds(outlook)),
+        BuildOutlook::WorkFor(_) => Some(format!("{NO_MAJORITY} {}", about_builds(outlook))),
+        BuildOutlook::WorkWithoutTokens | BuildOutlook::Fail(_) => Some(NO_MAJORITY.to_owned()),
     }
 }
 

@@ -31,9 +31,4 @@ impl StoreUse {
             )),
         }
     }
-
-    /// Whether the node can serve downloads.
-    pub(crate) fn is_fit_for_reads(&self) -> bool {
-        matches!(self, StoreUse::Unclear(_) | StoreUse::Shared)
-    }
 }

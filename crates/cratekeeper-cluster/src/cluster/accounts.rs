@@ -3,27 +3,12 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{Account, Login, TokenHash, TokenId};
-use futures::FutureExt;
-use futures::future::BoxFuture;
-use tokio::time::Instant;
 
 use super::Cluster;
 use crate::api::{PresentedCredential, ReadError};
 use crate::store::queries;
 
 impl Cluster {
-    /// Like [`Cluster::knows_tokens`], but never waits.
-    pub fn knows_tokens_now(&self) -> bool {
-        self.node.knows_tokens_now()
-    }
-
-    /// Whether this node knows which tokens were revoked. It does not know if it had no contact with a quorum for longer than
-    /// `NodeOptions::token_trust`, unless it serves reads without a quorum. If it does not know, this waits for contact until `deadline`.
-    /// Changes do not need this check, because the leader validates their tokens.
-    pub fn knows_tokens(&self, deadline: Instant) -> BoxFuture<'_, bool> {
-        self.node.knows_tokens(deadline).boxed()
-    }
-
     /// Finds the token or session with this hash, and its account. Also finds revoked and expired tokens, and sessions that have ended.
     pub fn token(&self, hash: &TokenHash) -> Result<Option<PresentedCredential>, ReadError> {
         self.found(self.node.state().presented(hash)?)

@@ -23,7 +23,7 @@ impl Cluster {
         self.node.index_file(lower_name, known_position).boxed()
     }
 
-    /// Like `index_file`, but never waits. `None` only means that there is no immediate answer: the crate may still exist.
+    /// Like `index_file`, for a request that `serves_at_once` has admitted. `None` only means that there is no immediate answer: the crate may still exist.
     pub fn index_file_at_once(
         &self,
         lower_name: &str,

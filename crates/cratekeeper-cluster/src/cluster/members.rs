@@ -18,11 +18,6 @@ impl Cluster {
         self.node.status().boxed()
     }
 
-    /// Why this node has no contact with a quorum, as a message for the operator. `None` while it has, and in the first seconds without.
-    pub fn missing_voters(&self) -> Option<String> {
-        self.node.missing_voters().map(|missing| missing.to_string())
-    }
-
     /// Sets what the status shows about the crates in the disk cache of this node.
     pub fn report_cached_crates(&self, cached: u64, missing: u64) {
         self.node.report_cached_crates(cached, missing);
@@ -75,10 +70,6 @@ impl Cluster {
     /// Makes this node report not ready until it stops. It still serves requests, and keeps its leadership until `step_aside`.
     pub fn begin_drain(&self) {
         self.node.begin_drain();
-    }
-
-    pub fn is_draining(&self) -> bool {
-        self.node.health().is_draining()
     }
 
     /// Whether this node is the leader, as far as it knows.

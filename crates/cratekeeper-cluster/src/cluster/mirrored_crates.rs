@@ -24,7 +24,7 @@ impl Cluster {
         self.node.upstream_file(krate, known_position).boxed()
     }
 
-    /// Like `upstream_file`, but never waits. `None` only means that there is no immediate answer: the crate may still be recorded.
+    /// Like `upstream_file`, for a request that `serves_at_once` has admitted. `None` only means that there is no immediate answer: the crate may still be recorded.
     pub fn upstream_file_at_once(
         &self,
         krate: &UpstreamCrateId,

@@ -110,8 +110,8 @@ impl Node {
         let mut gauges = Gauges {
             raft: self.member().map(|member| self.raft_gauges(member)),
             sequence: self.state.progress().borrow().sequence,
-            disk_stalled: self.health.disk() == DiskCondition::Stalled,
-            diagnosis: self.health.diagnosis(),
+            disk_stalled: self.disk() == DiskCondition::Stalled,
+            diagnosis: self.diagnosis(),
             clock_offset_seconds: self
                 .member()
                 .map_or(0, |it| self.clock_offset_seconds(it, it.identity.node)),

@@ -83,7 +83,7 @@ impl PeerRequests for ServedNode {
     fn report(&self, test_writes: bool) -> Option<AppliedReport> {
         let node = self.node.upgrade()?;
         if test_writes {
-            node.health.request_write_test();
+            node.request_write_test();
         }
         Some(node.own_report())
     }

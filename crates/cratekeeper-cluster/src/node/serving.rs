@@ -1,14 +1,16 @@
-//! Whether this node may serve, and the tasks that find that out.
+//! The tasks that tell `ServingState` what happens, and the waits of the requests that it holds back. They decide nothing themselves.
 
-mod claim;
+pub(crate) mod announcing;
+pub(crate) mod confirmed_file;
 pub(crate) mod disk_watch;
 pub(crate) mod give_way;
-pub(crate) mod health;
+mod lineage;
 pub(crate) mod missing_voters;
+pub(crate) mod observing;
+mod probes;
 pub(crate) mod quorum_contact;
 mod read;
-mod readiness;
 mod replication_checks;
-pub(crate) mod shadow;
-pub(crate) mod shared_store;
-pub(crate) mod without_quorum;
+pub(crate) mod storage;
+mod transition_log;
+mod waits;

@@ -4,15 +4,9 @@
 use super::local_condition::Probe;
 use super::signals::{Checkup, Signals};
 use super::{Phase, ServingState};
-use crate::api::{Check, MemberRole, MemberStatus, StoreUse};
+use crate::api::{Check, MemberRole, MemberStatus, Readiness, StoreUse};
 use crate::condition::{Diagnosis, Fault};
 use crate::disk_condition::DiskCondition;
-
-pub(crate) struct Readiness {
-    pub(crate) ready: bool,
-    pub(crate) reason: String,
-    pub(crate) checks: Vec<Check>,
-}
 
 /// Why a write would fail, although the state shows no reason.
 #[derive(Debug, Clone, Default)]

@@ -52,7 +52,7 @@ impl DownloadedBy {
     /// Never returns.
     pub async fn keep_sharing(&self, cluster: &Cluster) {
         // Before a node belongs to a cluster, its store may be that of another one.
-        while !cluster.has_quorum() && cluster.reads_without_quorum_left().is_none() {
+        while !cluster.is_confirmed() {
             sleep(CHECK_INTERVAL).await;
         }
         loop {

@@ -8,6 +8,7 @@ use axum::extract::{Extension, State};
 use axum::response::sse::{self, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use cratekeeper_api::{EventList, ToApi};
+use cratekeeper_cluster::{Admission, RequestKind};
 use cratekeeper_domain::Scope;
 use cratekeeper_services::app::App;
 use cratekeeper_wire::EventKind;
@@ -21,7 +22,6 @@ use tokio_util::sync::CancellationToken;
 use crate::error::ApiError;
 use crate::limits::{EVENT_STREAM_BATCH, EVENT_STREAM_RECHECK, EVENT_STREAMS_MAX};
 use crate::request::caller::Caller;
-use crate::request::contact::serves_without_quorum;
 use crate::request::extractors::Admin;
 use crate::request::query::{ListQuery, limit, number};
 
@@ -181,7 +181,7 @@ impl Following {
     /// Checks the account as it is now, not as it was when the stream was opened.
     async fn still_allowed(&mut self) -> Option<()> {
         let account = self.app.cluster.account(&self.caller.account.login).ok()??;
-        if !self.app.cluster.knows_tokens_now() || serves_without_quorum(&self.app) {
+        if self.app.cluster.admit(RequestKind::Administration) != Admission::Serve {
             return None;
         }
         self.caller.refresh(account);

@@ -20,27 +20,28 @@ use crate::response::envelope;
 
 /// Returns `None` unless the client may read, and no middleware would act on the request.
 pub(crate) fn reader<B>(app: &Arc<App>, request: &Request<B>) -> Option<KnownReader> {
+    let token = request.headers().get(AUTHORIZATION);
     let needs_router = request.method() != Method::GET
         || app.settings.rate_limit.is_some()
-        || app.cluster.is_draining()
         || envelope::are_traced()
         || is_for_docs_host(app, request)
         || request.extensions().get::<OldRequest>().is_some()
-        || end_probe(request.uri(), request.headers()).is_err();
+        || end_probe(request.uri(), request.headers()).is_err()
+        || !app.cluster.serves_at_once(token.is_some());
     if needs_router {
         return None;
     }
-    match request.headers().get(AUTHORIZATION) {
+    match token {
         Some(header) => Some(KnownReader(Some(Caller::identify_reader_now(app, header)?))),
         None => app.is_public().then_some(KnownReader(None)),
     }
 }
 
-/// Like [`reader`], for a whole tarball. This node must not lack an acknowledged removal or rule.
+/// Like [`reader`], for a whole tarball.
 pub(crate) fn downloader<B>(app: &Arc<App>, request: &Request<B>) -> Option<KnownReader> {
     let headers = request.headers();
     let is_plain = !headers.contains_key(RANGE) && !headers.contains_key(IF_NONE_MATCH);
-    if !is_plain || memory_for(headers) == MemoryUse::Bypassed || !app.cluster.is_current() {
+    if !is_plain || memory_for(headers) == MemoryUse::Bypassed {
         return None;
     }
     reader(app, request)

@@ -1,7 +1,7 @@
 //! Chooses the status and the message for the errors of other crates.
 
 use cratekeeper_base::TASK_PANICKED;
-use cratekeeper_cluster::{Delay, ExecuteError, MembershipError, ReadError};
+use cratekeeper_cluster::{Delay, ExecuteError, MembershipError, ReadError, Reason};
 use cratekeeper_domain::{Rejection, RejectionKind};
 use cratekeeper_identity::IdentityFault;
 use cratekeeper_mirror::{FailureKind, MirrorFailure};
@@ -117,7 +117,19 @@ impl From<ReadError> for ApiError {
             ReadError::NotReady => {
                 ApiError::unavailable("this node is not ready yet; try again in a moment")
             }
-            ReadError::CutOff => ApiError::unavailable(
+        }
+    }
+}
+
+impl From<Reason> for ApiError {
+    fn from(reason: Reason) -> ApiError {
+        match reason {
+            Reason::Behind => ReadError::Behind.into(),
+            Reason::NoQuorum => ExecuteError::NoLeader.into(),
+            Reason::UnknownTokens => ApiError::unavailable(
+                "cannot check whether your token was revoked, because this node has had no contact with a quorum of the registry's nodes for some time; try again",
+            ),
+            Reason::Partitioned => ApiError::unavailable(
                 "this node is cut off from the others, so it probably lacks recent changes; try again",
             ),
         }

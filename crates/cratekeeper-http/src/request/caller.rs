@@ -5,7 +5,7 @@ mod visitor;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use cratekeeper_cluster::{CommandOutcome, DryRunEvents, Request};
+use cratekeeper_cluster::{CommandOutcome, DryRunEvents, Reason, Request};
 use cratekeeper_domain::{
     Access, Account, Actor, Command, Credential, Grant, Job, PackageId, Rejection, RequestId,
     Scope, TokenId, Visibility,
@@ -234,11 +234,8 @@ impl Caller {
         })
     }
 
-    /// Like [`Caller::identify`], but never waits. Returns only a caller with the scope `read`.
+    /// Like [`Caller::identify`], for a request that `Cluster::serves_at_once` has admitted. Returns only a caller with the scope `read`.
     pub(crate) fn identify_reader_now(app: &Arc<App>, header: &HeaderValue) -> Option<Caller> {
-        if !app.cluster.knows_tokens_now() {
-            return None;
-        }
         let (_, known) = find_now(app, header)?;
         let mut caller = Caller::new(app, known, RequestId::default());
         if is_signed_in(&caller.credential) || caller.require(Scope::Read, None).is_err() {
@@ -345,9 +342,7 @@ async fn tokens_are_known(app: &App) -> bool {
 
 /// The answer while this node does not know which tokens were revoked.
 pub fn unconfirmed() -> ApiError {
-    ApiError::unavailable(
-        "cannot check whether your token was revoked, because this node has had no contact with a quorum of the registry's nodes for some time; try again",
-    )
+    Reason::UnknownTokens.into()
 }
 
 impl FromRequestParts<Arc<App>> for Caller {

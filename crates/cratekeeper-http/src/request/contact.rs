@@ -1,18 +1,16 @@
-//! While this node may lack acknowledged changes, requests wait until it has asked the leader. If it still lacks something then, reads fail,
-//! so that clients try another node. Changes continue, because the leader decides them. A node that serves without a quorum rejects them
-//! here, because some never reach the leader, and others store an upload first.
+//! Holds back or rejects requests as `Cluster::admit` says. A read that fails here lets its client try another node. A change is rejected here
+//! if no leader is expected, because some never reach the leader, and others store an upload first.
 
 use std::pin::pin;
 use std::time::Duration;
 
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
-use cratekeeper_cluster::{Delay, ExecuteError};
+use cratekeeper_cluster::{Admission, Delay, RequestKind};
 use cratekeeper_services::app::App;
 use tokio::time::{sleep, timeout};
 
 use crate::error::{ApiError, add_outage_note};
-use crate::request::caller::unconfirmed;
 use crate::request::reading::only_reads;
 
 /// Everything below this path is about the nodes. It must work on a node that has a problem.
@@ -36,12 +34,16 @@ const BUILDS_WORK: &str = "Builds still work with versions that were used here b
 
 /// Returns whether this node serves reads only because of `registry.reads_without_quorum_seconds`.
 pub(crate) fn serves_without_quorum(app: &App) -> bool {
-    app.cluster.reads_without_quorum_left().is_some()
+    app.cluster.grace_period_left().is_some()
 }
 
 /// Rejects an administrator while this node serves without a quorum. The token may be revoked, and no build needs backups or the event log.
 pub fn check_administration(app: &App) -> Result<(), ApiError> {
-    if serves_without_quorum(app) { Err(unconfirmed()) } else { Ok(()) }
+    match app.cluster.admit(RequestKind::Administration) {
+        Admission::Reject(reason) => Err(reason.into()),
+        // A read has already waited for the check of its token.
+        Admission::Serve | Admission::Wait(_) => Ok(()),
+    }
 }
 
 pub async fn confirmed_first(
@@ -52,18 +54,18 @@ pub async fn confirmed_first(
     let (cluster, path) = (&app.cluster, request.uri().path());
     let is_read = only_reads(request.method(), request.uri());
     let is_change = !is_read && !NEED_NO_QUORUM.iter().any(|prefix| path.starts_with(*prefix));
-    let must_ask = !cluster.is_current() && !is_about_nodes(app, path);
-    let may_wait = is_read && (must_ask || !cluster.knows_tokens_now());
+    let serves = |kind| cluster.admit(kind) == Admission::Serve;
+    let must_ask = kind_of_read(path).is_some_and(|kind| !serves(kind));
+    let may_wait = is_read && (must_ask || !serves(RequestKind::TokenCheck));
 
     let answering = pin!(async {
-        // If the cluster is only slow, the change can still succeed.
-        if is_change && serves_without_quorum(app) && cluster.delay().is_none() {
-            return ApiError::from(ExecuteError::NoLeader).into_response();
+        if is_change && let Admission::Reject(reason) = cluster.admit(RequestKind::Write) {
+            return ApiError::from(reason).into_response();
         }
         if must_ask && !is_read {
             let _ = timeout(CHANGE_TIMEOUT, cluster.wait_current()).await;
-        } else if must_ask && let Err(error) = cluster.wait_current().await {
-            return ApiError::from(error).into_response();
+        } else if must_ask && let Err(reason) = cluster.wait_current().await {
+            return ApiError::from(reason).into_response();
         }
         answer(request).await
     });
@@ -80,10 +82,11 @@ pub async fn confirmed_first(
     response
 }
 
-/// A node that is cut off serves no packages, but its page **Cluster** must explain why.
-fn is_about_nodes(app: &App, path: &str) -> bool {
+/// Changes read, too, before they go to the leader. Returns `None` for a request that needs no current data.
+fn kind_of_read(path: &str) -> Option<RequestKind> {
     let is_for_page = path == "/admin/cluster" || path.starts_with("/assets/");
-    path.starts_with(CLUSTER_API) || (is_for_page && app.cluster.is_cut_off())
+    let kind = if is_for_page { RequestKind::ClusterPage } else { RequestKind::Read };
+    (!path.starts_with(CLUSTER_API)).then_some(kind)
 }
 
 /// A read may wait for a slow cluster in several places. This is the limit for all of them together.

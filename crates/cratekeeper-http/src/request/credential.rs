@@ -235,11 +235,9 @@ async fn catch_up(app: &App) -> Result<(), ApiError> {
     let deadline = Instant::now() + TOKEN_CONFIRMATION_TIME_MAX;
     match app.cluster.barrier(deadline).await {
         Ok(()) => Ok(()),
-        Err(ReadError::Behind | ReadError::NotReady | ReadError::CutOff) => {
-            Err(ApiError::unavailable(
-                "cannot check whether this token is valid at the moment; try again",
-            ))
-        }
+        Err(ReadError::Behind | ReadError::NotReady) => Err(ApiError::unavailable(
+            "cannot check whether this token is valid at the moment; try again",
+        )),
         Err(error @ ReadError::Storage(_)) => Err(error.into()),
     }
 }

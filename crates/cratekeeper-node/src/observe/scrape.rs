@@ -2,7 +2,6 @@
 
 use cratekeeper_base::log_queue;
 use cratekeeper_cluster::{Cluster, DatabaseGauges, Fault, Gauges, MemberRole, RaftGauges};
-use cratekeeper_store::Store;
 use metrics_exporter_prometheus::PrometheusHandle;
 
 use super::samples::Samples;
@@ -11,15 +10,12 @@ use super::samples::Samples;
 pub(crate) async fn scrape(
     recorded: &PrometheusHandle,
     cluster: &Cluster,
-    store: &Store,
     cache_bytes: Option<u64>,
 ) -> String {
     let mut samples = Samples::default();
-    let readiness = cluster.readiness_for_writes().await;
-    samples.put("cratekeeper_ready", flag(readiness.ready));
-    let write_ready = readiness.write_ready && store.why_not_writable().is_none();
-    samples.put("cratekeeper_write_ready", flag(write_ready));
-    let left = cluster.reads_without_quorum_left().unwrap_or_default();
+    samples.put("cratekeeper_ready", flag(cluster.readiness().ready));
+    samples.put("cratekeeper_write_ready", flag(cluster.readiness_for_writes().await.ready));
+    let left = cluster.grace_period_left().unwrap_or_default();
     samples.put("cratekeeper_reads_without_quorum_seconds_left", left.as_secs_f64());
     samples.put("cratekeeper_draining", flag(cluster.is_draining()));
     if let Ok(level) = cluster.feature_level() {

@@ -23,8 +23,7 @@ impl LeaderTask for AdvisoryWatch {
     fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
         let mirrors = &self.0.mirrors;
         let has_upstream = mirrors.all_public().next().is_some() || mirrors.all().next().is_some();
-        let leads = cluster.is_leader() && cluster.has_quorum();
-        (has_upstream && leads && self.revision() > 0).then(|| cluster.time_ms())
+        (has_upstream && cluster.leads_quorum() && self.revision() > 0).then(|| cluster.time_ms())
     }
 
     /// New advisories end the pause, as a change of leadership does.

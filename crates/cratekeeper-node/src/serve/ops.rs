@@ -14,7 +14,7 @@ use cratekeeper_client::{DATA_DIR_HEADER, DRAIN_PROOF_TIMEOUT, drain_proof_file}
 use cratekeeper_cluster::{Check, Cluster, RELEASE};
 use cratekeeper_domain::NEWEST_LEVEL;
 use cratekeeper_http::request::browser::is_from_page;
-use cratekeeper_store::{DiskCache, Store};
+use cratekeeper_store::DiskCache;
 use metrics_exporter_prometheus::PrometheusHandle;
 use serde::Deserialize;
 use serde_json::json;
@@ -30,7 +30,6 @@ const DRAIN_SECONDS_MAX: u64 = 3600;
 #[derive(Clone)]
 pub(crate) struct Ops {
     pub(crate) cluster: Cluster,
-    pub(crate) store: Store,
     /// The disk cache, if it is on the volume of the data directory.
     pub(crate) yielding_cache: Option<DiskCache>,
     pub(crate) metrics: PrometheusHandle,
@@ -75,31 +74,13 @@ async fn livez(State(ops): State<Ops>, Query(query): Query<ProbeQuery>) -> Respo
 /// Succeeds if the node can serve reads and forward writes.
 async fn readyz(State(ops): State<Ops>, Query(query): Query<ProbeQuery>) -> Response {
     let readiness = ops.cluster.readiness();
-    // The last check is about writes.
-    let reads = readiness.checks.len().saturating_sub(1);
-    let checks = &readiness.checks[..reads];
-    answer(readiness.ready, &readiness.reason, checks, &query)
+    answer(readiness.ready, &readiness.reason, &readiness.checks, &query)
 }
 
 /// Succeeds if writes would succeed.
 async fn readyz_write(State(ops): State<Ops>, Query(query): Query<ProbeQuery>) -> Response {
-    let mut readiness = ops.cluster.readiness_for_writes().await;
-    let problem = ops.store.why_not_writable();
-    let uploads = Check {
-        name: "uploads",
-        passed: problem.is_none(),
-        found: match problem {
-            None => "the blob storage accepts uploads".to_owned(),
-            Some(why) => format!("the blob storage accepts no uploads: {why}"),
-        },
-    };
-    if readiness.write_ready && !uploads.passed {
-        readiness.write_ready = false;
-        readiness.reason.clone_from(&uploads.found);
-    }
-    readiness.checks.push(uploads);
-    let passed = readiness.write_ready;
-    answer(passed, &readiness.reason, &readiness.checks, &query)
+    let readiness = ops.cluster.readiness_for_writes().await;
+    answer(readiness.ready, &readiness.reason, &readiness.checks, &query)
 }
 
 fn answer(passed: bool, reason: &str, checks: &[Check], query: &ProbeQuery) -> Response {
@@ -130,7 +111,7 @@ async fn version() -> Response {
 
 async fn metrics(State(ops): State<Ops>) -> Response {
     let cache_bytes = ops.yielding_cache.as_ref().map(DiskCache::written_bytes);
-    let text = scrape(&ops.metrics, &ops.cluster, &ops.store, cache_bytes).await;
+    let text = scrape(&ops.metrics, &ops.cluster, cache_bytes).await;
     let content_type = "text/plain; version=0.0.4; charset=utf-8";
     ([(header::CONTENT_TYPE, content_type)], text).into_response()
 }

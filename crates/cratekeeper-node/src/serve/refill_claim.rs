@@ -5,9 +5,8 @@
 
 use anyhow::ensure;
 use cratekeeper_backup::Archive;
-use cratekeeper_cluster::{Cluster, HistoryHead, StoreOwner};
-use cratekeeper_domain::{Event, InstallationEvent, StreamId};
-use cratekeeper_store::Store;
+use cratekeeper_cluster::{HistoryHead, Lineage, StoreOwner};
+use cratekeeper_store::{Store, StoreError};
 
 use super::store::{owner_of, read, written};
 
@@ -86,23 +85,16 @@ pub(super) fn provisional_problem(
 
 /// Called on the leader: replaces a provisional claim for its history or an earlier one. Returns the problem with any other provisional claim.
 pub(super) async fn complete_claim(
-    cluster: &Cluster,
     store: &Store,
-    here: &HistoryHead,
+    lineage: &Lineage,
     claim: &str,
-) -> anyhow::Result<Option<String>> {
+) -> Result<Option<String>, StoreError> {
     let holder = read(claim);
     let Some(expected) = provisional_history(&holder) else {
         return Ok(None);
     };
 
-    let events = cluster.stream_events(&StreamId::Installation, None, usize::MAX)?;
-    let is_ancestor = events.iter().any(|recorded| match &recorded.event {
-        Event::Installation(InstallationEvent::HistoryRestored { from_history, .. }) => {
-            from_history == expected
-        }
-        _ => false,
-    });
+    let (here, is_ancestor) = (&lineage.head, lineage.ancestors.iter().any(|it| it == expected));
     if !is_ancestor && here.history != expected {
         return Ok(provisional_problem(store, claim, here));
     }

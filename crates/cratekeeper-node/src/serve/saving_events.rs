@@ -91,7 +91,7 @@ impl EventSaving {
             store.name()
         );
         ensure!(
-            self.app.cluster.is_own_claim(&owner)?,
+            self.app.cluster.lineage()?.owns(&owner),
             "{} belongs to another registry. If that one is permanently gone, write `{} {}` to the file CLUSTER there",
             store.name(),
             head.cluster,

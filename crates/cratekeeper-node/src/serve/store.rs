@@ -6,15 +6,16 @@ use std::time::Duration;
 use cratekeeper_backup::saved_history;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{
-    CheckFuture, Cluster, HistoryHead, RecordFuture, Records, StoreOwner, StoreOwnership,
+    CheckFuture, Claim, HistoryHead, Lineage, RecordFuture, Records, StoreOwner, StoreOwnership,
     StoreProblem, StoreUse,
 };
 use cratekeeper_store::{
-    REFILL_ADVICE, RecordStore, RecordStoreError, Restriction, Store, StoreError,
+    REFILL_ADVICE, RecordStore, RecordStoreError, Restriction, Store, StoreError, StoreProblemKind,
 };
+use futures::future::BoxFuture;
 
 use super::in_use::must_be_unused;
-use super::refill_claim::{provisional_history, provisional_problem};
+use super::refill_claim::{complete_claim, provisional_history, provisional_problem};
 
 /// Time limit for the check at a start. An unreachable store must not prevent the start.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
@@ -125,12 +126,31 @@ impl StoreOwnership for TarballStore {
         Box::pin(async move { confirm_claim(store, read_claim(store).await?.as_deref(), &owner) })
     }
 
-    fn holder(&self) -> RecordFuture<Option<StoreOwner>> {
+    fn review_claim(&self, lineage: Lineage, leads: bool) -> RecordFuture<Claim> {
         let store = self.0.clone();
         Box::pin(async move {
-            let claim = read_claim(&store).await.map_err(|problem| problem.to_string())?;
-            Ok(claim.as_deref().map(read))
+            let claim = store.watch_claim().await.map_err(|error| with_causes(&error))?;
+            report_claim(&store, claim.as_deref(), &lineage, leads).await;
+            Ok(match claim.as_deref().map(read) {
+                None => Claim::Missing,
+                Some(holder) if lineage.owns(&holder) => Claim::Own,
+                Some(_) => Claim::Other,
+            })
         })
+    }
+
+    fn test_uploads(&self, is_due: bool) -> BoxFuture<'_, ()> {
+        let TarballStore(store) = self;
+        Box::pin(async move {
+            // An upload to a directory that hangs fails only after ten minutes.
+            if store.has(StoreProblemKind::NotWritable) || (is_due && store.is_directory()) {
+                store.test_write().await;
+            }
+        })
+    }
+
+    fn upload_problem(&self) -> Option<String> {
+        self.0.why_not_writable()
     }
 
     fn restrict(&self, state: &StoreUse) {
@@ -144,7 +164,7 @@ impl StoreOwnership for TarballStore {
     }
 }
 
-pub(super) async fn read_claim(store: &Store) -> Result<Option<String>, StoreProblem> {
+async fn read_claim(store: &Store) -> Result<Option<String>, StoreProblem> {
     let Ok(claim) = tokio::time::timeout(CONFIRM_TIMEOUT, store.claimed_by()).await else {
         let why = format!("{} did not respond in time", store.name());
         return Err(StoreProblem::Unavailable(why));
@@ -174,27 +194,37 @@ fn confirm_claim(
 }
 
 /// For a running node: returns why it must delete nothing in this store, if that may belong to another cluster.
-pub(super) async fn why_taken(
-    cluster: &Cluster,
-    store: &Store,
-    here: &HistoryHead,
-) -> Result<Option<String>, StoreProblem> {
-    let claim = read_claim(store).await?;
+pub(super) async fn why_taken(store: &Store, here: &Lineage) -> Result<Option<String>, StoreError> {
+    let claim = store.claimed_by().await?;
     let claim = claim.as_deref();
-    let problem = claim_problem(cluster, store, claim, here);
-    Ok(problem.or_else(|| provisional_problem(store, claim?, here)))
+    let problem = claim_problem(store, claim, here);
+    Ok(problem.or_else(|| provisional_problem(store, claim?, &here.head)))
 }
 
-/// For a running node: returns why this claim is not that of its registry. A provisional one passes.
-pub(super) fn claim_problem(
-    cluster: &Cluster,
-    store: &Store,
-    claim: Option<&str>,
-    here: &HistoryHead,
-) -> Option<String> {
-    let owner = owner_of(here);
+/// For a running node: tells the operator if the claim is not that of its registry. The leader first completes a provisional one.
+async fn report_claim(store: &Store, claim: Option<&str>, here: &Lineage, leads: bool) {
+    let mut taken = claim_problem(store, claim, here);
+    if leads && let Some(text) = claim {
+        match complete_claim(store, here, text).await {
+            Ok(problem) => taken = taken.or(problem),
+            Err(error) => {
+                tracing::warn!(error = with_causes(&error), "cannot update the file CLUSTER");
+            }
+        }
+    }
+    if store.note(StoreProblemKind::Taken, taken.clone()) {
+        match taken {
+            Some(problem) => tracing::error!("{problem}"),
+            None => tracing::info!("the tarball store belongs to this cluster again"),
+        }
+    }
+}
+
+/// Returns why this claim is not that of the registry. A provisional one passes.
+fn claim_problem(store: &Store, claim: Option<&str>, here: &Lineage) -> Option<String> {
+    let owner = owner_of(&here.head);
     let Err(problem) = confirm_claim(store, claim, &owner) else {
-        return founder_problem(cluster, store, claim?, &owner);
+        return founder_problem(store, claim?, here);
     };
     Some(match claim {
         None => format!("{problem}. {RESTART_WARNING}"),
@@ -207,25 +237,12 @@ pub(super) fn claim_problem(
 }
 
 /// A start accepts the claim of any founder with this cluster ID. Only the events tell a restored copy from its original.
-fn founder_problem(
-    cluster: &Cluster,
-    store: &Store,
-    claim: &str,
-    owner: &StoreOwner,
-) -> Option<String> {
+fn founder_problem(store: &Store, claim: &str, here: &Lineage) -> Option<String> {
     let (holder, place) = (read(claim), store.name());
-    if provisional_history(&holder).is_some() {
-        return None;
-    }
-
-    match cluster.is_own_claim(&holder) {
-        Ok(true) => None,
-        Ok(false) => Some(format!(
-            "{place} belongs to another registry with the same cluster ID: the file CLUSTER there contains `{claim}`. This registry deletes no packages there. Give it its own copy of the store, and write `{}` to the file CLUSTER in that copy. If the other registry is permanently gone, you need no copy",
-            written(owner)
-        )),
-        Err(error) => Some(format!("cannot check who owns {place}: {}", with_causes(&error))),
-    }
+    (provisional_history(&holder).is_none() && !here.owns(&holder)).then(|| format!(
+        "{place} belongs to another registry with the same cluster ID: the file CLUSTER there contains `{claim}`. This registry deletes no packages there. Give it its own copy of the store, and write `{}` to the file CLUSTER in that copy. If the other registry is permanently gone, you need no copy",
+        written(&owner_of(&here.head))
+    ))
 }
 
 fn belongs_to_another(store: &Store, holder: &str, cluster: &str) -> StoreProblem {

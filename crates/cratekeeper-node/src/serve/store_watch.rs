@@ -1,8 +1,7 @@
-//! Watches the tarball store while the node runs, and reports problems before they cost tarballs: another cluster has taken the store, it
-//! rejects writes or other operations, or it lacks tarballs of published versions, because someone replaced it by an older copy.
+//! Reports problems of the tarball store that do not keep a node from serving: it rejects some operations, or it lacks tarballs of published
+//! versions, because someone replaced it by an older copy.
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -12,17 +11,8 @@ use cratekeeper_cluster::{Cluster, HistoryHead};
 use cratekeeper_domain::words::counted;
 use cratekeeper_store::{Store, StoreProblemKind};
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
-use super::in_use;
-use super::refill_claim::complete_claim;
-use super::store::{claim_problem, read_claim};
-
-/// The leader looks for the claim each time it looks for questions, the other nodes every 12th time. This is about a minute.
-const CLAIM_EVERY_TICKS: u64 = 12;
-const WRITE_INTERVAL: Duration = Duration::from_secs(5);
-/// A directory is also tested every 30 seconds without a failure, because a write that hangs fails only after ten minutes.
-const DIRECTORY_EVERY_TICKS: u64 = 6;
 /// Pause between two tests of a bucket's operations.
 const OPERATIONS_INTERVAL: Duration = Duration::from_secs(3600);
 /// The same after a failure. It doubles up to the maximum, because each test can leave versions or an unfinished upload.
@@ -49,74 +39,7 @@ const CHECKED_AGAIN: u64 = 10_000;
 
 /// Runs until it is aborted.
 pub(super) async fn watch(cluster: Cluster, store: Store) {
-    let was_replaced = AtomicBool::new(false);
-    tokio::join!(
-        watch_claim(&cluster, &store, &was_replaced),
-        watch_writes(&cluster, &store),
-        watch_operations(&cluster, &store),
-        watch_tarballs(&cluster, &store, &was_replaced)
-    );
-}
-
-/// Sets `was_replaced` when the claim returns or changes, because the store may then lack files that it had before.
-async fn watch_claim(cluster: &Cluster, store: &Store, was_replaced: &AtomicBool) {
-    let mut last_claim: Option<Option<String>> = None;
-    let mut ticks = interval(in_use::LOOK_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    for tick in 0_u64.. {
-        ticks.tick().await;
-        // A node without a history has nothing to lose.
-        let Some(here) = cluster.history().ok().filter(|it| !it.history.is_empty()) else {
-            continue;
-        };
-        let leads = cluster.is_leader();
-        if leads {
-            in_use::answer(store, &here).await;
-        }
-        let is_settled = matches!(last_claim, Some(Some(_))) && !store.has(StoreProblemKind::Taken);
-        if !leads && is_settled && !tick.is_multiple_of(CLAIM_EVERY_TICKS) {
-            continue;
-        }
-
-        let Ok(claim) = read_claim(store).await else {
-            // A directory that has lost its claim fails like one that is not mounted.
-            if store.is_directory() {
-                last_claim = Some(None);
-            }
-            continue;
-        };
-        let previous = last_claim.replace(claim.clone());
-        if claim.is_some() && previous.is_some_and(|it| it != claim) {
-            was_replaced.store(true, Ordering::Relaxed);
-        }
-
-        let mut taken = claim_problem(cluster, store, claim.as_deref(), &here);
-        if leads && let Some(text) = &claim {
-            match complete_claim(cluster, store, &here, text).await {
-                Ok(problem) => taken = taken.or(problem),
-                Err(error) => {
-                    tracing::warn!(error = %format!("{error:#}"), "cannot update the file CLUSTER");
-                }
-            }
-        }
-        if store.note(StoreProblemKind::Taken, taken.clone()) {
-            match taken {
-                Some(problem) => tracing::error!("{problem}"),
-                None => tracing::info!("the tarball store belongs to this cluster again"),
-            }
-        }
-    }
-}
-
-async fn watch_writes(cluster: &Cluster, store: &Store) {
-    for tick in 1_u64.. {
-        sleep(WRITE_INTERVAL).await;
-
-        let is_due = store.is_directory() && tick.is_multiple_of(DIRECTORY_EVERY_TICKS);
-        if store.has(StoreProblemKind::NotWritable) || (is_due && cluster.readiness().ready) {
-            store.test_write().await;
-        }
-    }
+    tokio::join!(watch_operations(&cluster, &store), watch_tarballs(&cluster, &store));
 }
 
 async fn watch_operations(cluster: &Cluster, store: &Store) {
@@ -134,11 +57,11 @@ async fn watch_operations(cluster: &Cluster, store: &Store) {
 }
 
 /// Checks whether the store has the tarball of every version.
-async fn watch_tarballs(cluster: &Cluster, store: &Store, was_replaced: &AtomicBool) {
+async fn watch_tarballs(cluster: &Cluster, store: &Store) {
     let (mut checked, mut gaps) = (None, VecDeque::new());
     let mut recheck_at = Instant::now() + RECHECK_INTERVAL;
     loop {
-        if was_replaced.swap(false, Ordering::Relaxed) {
+        if store.take_replacement() {
             checked = None;
         }
 

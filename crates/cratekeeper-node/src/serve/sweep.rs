@@ -59,7 +59,7 @@ struct Sweep {
 
 impl LeaderTask for Sweep {
     fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
-        let now_ms = leader_time_ms(cluster);
+        let now_ms = cluster.cleanup_time_ms();
         // Only the leader reports the size of all blobs.
         if self.has_images && now_ms.is_none() {
             cleaning::report(0);
@@ -86,17 +86,11 @@ impl LeaderTask for Sweep {
             if self.step.is_due(turn.now_ms)
                 && let Err(error) = step::run(&self.app, &mut self.step).await
                 // Otherwise, the next leader continues.
-                && leader_time_ms(cluster).is_some()
+                && cluster.cleanup_time_ms().is_some()
             {
                 tracing::warn!(error = %format!("{error:#}"), "cannot delete unused objects");
             }
             Duration::ZERO
         })
     }
-}
-
-/// Returns `None` if this node must not remove anything now.
-fn leader_time_ms(cluster: &Cluster) -> Option<u64> {
-    let now_ms = cluster.deletion_time_ms()?;
-    (!cluster.is_draining()).then_some(now_ms)
 }

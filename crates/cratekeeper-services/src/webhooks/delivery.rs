@@ -10,7 +10,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Event, Format, PackageEvent, PackagePart, RecordedEvent, StreamId};
 use cratekeeper_store::{RecordStore, RecordStoreError, Stamp};
@@ -112,7 +111,7 @@ pub async fn keep_delivering(app: Arc<App>, webhook: Arc<Webhook>, data_dir: Pat
 
         let mut pause = LEADER_CHECK_INTERVAL;
         // A node leads before it has founded the cluster. A position from then would belong to no history, and be dropped later.
-        if leads(&app.cluster)
+        if app.cluster.leads_quorum()
             && app.cluster.history().is_ok_and(|head| !head.history.is_empty())
             && let Err(End::Failed(error)) = deliver(&app, &webhook, &copy).await
         {
@@ -126,10 +125,6 @@ pub async fn keep_delivering(app: Arc<App>, webhook: Arc<Webhook>, data_dir: Pat
         show_age(&webhook, 0);
         sleep(pause).await;
     }
-}
-
-fn leads(cluster: &Cluster) -> bool {
-    cluster.is_leader() && cluster.has_quorum()
 }
 
 /// Copies the stored position to this node, and returns the pause before the next copy.
@@ -455,7 +450,7 @@ impl<'a> Delivery<'a> {
     }
 
     fn must_lead(&self) -> Result<(), End> {
-        let leads = leads(&self.app.cluster);
+        let leads = self.app.cluster.leads_quorum();
         leads.then_some(()).ok_or(End::Replaced)
     }
 

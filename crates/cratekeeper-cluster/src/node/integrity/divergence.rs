@@ -10,6 +10,7 @@ use crate::api::Failure;
 use crate::node::Node;
 use crate::node::integrity::corruption::{self, START_EMPTY, corruption_message};
 use crate::raft_types::LogId;
+use crate::serving::Observation;
 use crate::store::history;
 
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -37,7 +38,7 @@ impl Node {
         match history::chain_at(&self.state.live(), theirs.sequence) {
             Ok(Some(ours)) if ours == theirs.chain => true,
             Ok(ours) => {
-                self.erase_confirmation();
+                self.observe(Observation::DataInDoubt);
                 self.fail(Failure::Refused(differs(
                     leader,
                     theirs.sequence,

@@ -4,12 +4,11 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use bytes::Bytes;
 use openraft::async_runtime::WatchReceiver;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use crate::api::Failure;
 use crate::condition::Fault;
@@ -19,9 +18,9 @@ use crate::node::integrity::corruption::while_starting;
 use crate::node::integrity::progress::{
     Progress, RecordAction, history_checksum, in_use, older_copy,
 };
-use crate::node::serving::health::Probe;
 use crate::node::{JoinedNode, Node};
 use crate::raft::promised;
+use crate::serving::{Observation, Probe};
 use crate::store::write_durably;
 use cratekeeper_base::with_causes;
 
@@ -34,12 +33,6 @@ const FIRST_INTERVAL: Duration = Duration::from_secs(2);
 const FIRST_INTERVALS: u32 = 30;
 /// A process that has not seen its record for longer than this was frozen or cut off. Another one may have taken its place.
 const UNDISPUTED_FOR: Duration = Duration::from_secs(20);
-/// An unavailable store must not keep a node from starting.
-const STORE_TIMEOUT: Duration = Duration::from_secs(2);
-/// The same while the node runs. A store that is only slow is not a fault.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
-/// A write to a directory needs two syncs, which can take five seconds each on a disk that is only slow.
-const WRITE_PROBE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// What a process needs to keep its record.
 pub(crate) struct Recorder {
@@ -94,7 +87,7 @@ impl Node {
         recorder: &mut Recorder,
     ) -> Result<(), Problem> {
         let start = recorder.start;
-        let recorded = self.read_record(identity).await?;
+        let recorded = self.read_progress(identity).await?;
         if let Some(recorded) = &recorded
             && start.is_behind(recorded)
         {
@@ -102,10 +95,10 @@ impl Node {
             return Err(Problem::OlderCopy(why));
         }
         if recorded.is_some() {
-            self.note_newest_copy();
+            self.observe(Observation::OwnRecord);
         } else {
             // This may be an older copy, and the next start would find the record that it writes now.
-            self.erase_confirmation();
+            self.observe(Observation::DataInDoubt);
         }
 
         let recorded = recorded.unwrap_or_else(|| Progress::new(identity.node));
@@ -126,7 +119,7 @@ impl Node {
         recorder.is_checked = true;
         // The directory has passed and must not be compared again: the write may arrive although its reply is lost. If it does not,
         // `keep_recording` repeats it.
-        self.write_record(identity, &counted).await
+        self.write_progress(identity, &counted).await
     }
 
     fn note_store_fault(&self, result: &Result<(), Problem>) {
@@ -134,11 +127,12 @@ impl Node {
             Err(Problem::Fault(fault, why)) => Some((*fault, why.clone())),
             _ => None,
         };
-        self.note_fault(Probe::Record, fault);
+        self.observe(Observation::Fault(Probe::Record, fault));
     }
 
-    fn record_timeout(&self, while_running: Duration) -> Duration {
-        if self.member().is_some() { while_running } else { STORE_TIMEOUT }
+    /// Makes the next update of the record write it, even if nothing has changed.
+    pub(crate) fn request_write_test(&self) {
+        self.wants_write_test.store(true, Ordering::Release);
     }
 
     fn write_starts(&self, starts: u64) -> Result<(), Problem> {
@@ -147,15 +141,8 @@ impl Node {
         written.map_err(|error| Problem::Unusable(with_causes(&error)))
     }
 
-    /// The record of the node with this volume, as it is in this node's tarball store.
-    pub(crate) async fn stored_record(&self, incarnation: &str) -> Result<Option<Bytes>, String> {
-        let read = (self.options.records.read)(incarnation.to_owned());
-        within(STORE_TIMEOUT, read).await
-    }
-
-    async fn read_record(&self, identity: &Identity) -> Result<Option<Progress>, Problem> {
-        let read = (self.options.records.read)(identity.incarnation.clone());
-        let read = within(self.record_timeout(PROBE_TIMEOUT), read).await;
+    async fn read_progress(&self, identity: &Identity) -> Result<Option<Progress>, Problem> {
+        let read = self.read_record(&identity.incarnation).await;
         let Some(bytes) = read.map_err(|why| Problem::Fault(Fault::BlobReads, why))? else {
             return Ok(None);
         };
@@ -164,30 +151,29 @@ impl Node {
         })
     }
 
-    async fn write_record(&self, identity: &Identity, progress: &Progress) -> Result<(), Problem> {
+    async fn write_progress(
+        &self,
+        identity: &Identity,
+        progress: &Progress,
+    ) -> Result<(), Problem> {
         let text = progress.encode().map_err(|error| Problem::Unusable(error.to_string()))?;
-        let write = (self.options.records.write)(identity.incarnation.clone(), text.into());
-        let written = within(self.record_timeout(WRITE_PROBE_TIMEOUT), write).await;
+        let written = self.write_record(&identity.incarnation, text).await;
         written.map_err(|why| Problem::Fault(Fault::BlobWrites, why))
     }
 }
 
 /// Records progress while the node runs.
-pub(crate) async fn keep_recording(node: Arc<Node>, mut recorder: Recorder) {
-    let Some(member) = node.member() else { return };
+pub(crate) async fn keep_recording(node: &Node, member: &JoinedNode, mut recorder: Recorder) {
     let mut seen = Instant::now();
     for tick in 0_u32.. {
         let wait = match tick {
             0 => Duration::ZERO,
             1..FIRST_INTERVALS => FIRST_INTERVAL,
-            _ if node.health.fault_of(Probe::Record).is_some() => FIRST_INTERVAL,
+            _ if node.serving().condition.faults.contains_key(&Probe::Record) => FIRST_INTERVAL,
             _ => RECORD_INTERVAL,
         };
-        tokio::select! {
-            () = node.stopping.cancelled() => return,
-            () = sleep(wait) => {}
-        }
-        let undisputed = seen.elapsed() < UNDISPUTED_FOR && node.health.has_quorum();
+        sleep(wait).await;
+        let undisputed = seen.elapsed() < UNDISPUTED_FOR && node.has_quorum();
         let kept = if recorder.is_checked {
             node.update_record(member, &mut recorder, undisputed).await
         } else {
@@ -198,7 +184,7 @@ pub(crate) async fn keep_recording(node: Arc<Node>, mut recorder: Recorder) {
             Ok(()) => seen = Instant::now(),
             Err(Problem::OlderCopy(why)) => return node.fail(Failure::Refused(why)),
             // Only a write shows that the fault is over.
-            Err(Problem::Fault(..)) => node.health.request_write_test(),
+            Err(Problem::Fault(..)) => node.request_write_test(),
             Err(Problem::Unusable(_)) => {}
         }
     }
@@ -214,7 +200,7 @@ impl Node {
     ) -> Result<(), Problem> {
         // Without a record, perhaps deleted by an operator, it is written again.
         let recorded = self
-            .read_record(&member.identity)
+            .read_progress(&member.identity)
             .await?
             .unwrap_or_else(|| Progress::new(member.identity.node));
         let mine = self.progress(member, recorder)?;
@@ -233,10 +219,10 @@ impl Node {
                 return Err(Problem::OlderCopy(why));
             }
         };
-        if !self.health.take_write_test() && now == recorded {
+        if !self.wants_write_test.swap(false, Ordering::AcqRel) && now == recorded {
             return Ok(());
         }
-        self.write_record(&member.identity, &now).await
+        self.write_progress(&member.identity, &now).await
     }
 
     /// The directory at this moment. Only what is both committed and synced here counts.
@@ -285,14 +271,6 @@ enum Problem {
     Fault(Fault, String),
     /// The record or a file in the data directory is unusable.
     Unusable(String),
-}
-
-pub(crate) async fn within<T>(
-    limit: Duration,
-    call: impl Future<Output = Result<T, String>>,
-) -> Result<T, String> {
-    let answer = timeout(limit, call).await;
-    answer.unwrap_or_else(|_| Err("the blob storage did not respond in time".to_owned()))
 }
 
 /// Zero for a directory that an older release wrote.

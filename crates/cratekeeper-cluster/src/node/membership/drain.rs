@@ -10,6 +10,7 @@ use crate::fitness::{Memory, decide};
 use crate::node::serving::give_way::report_in;
 use crate::node::{JoinedNode, Node};
 use crate::peer::CallError;
+use crate::serving::Observation;
 
 const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -22,9 +23,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 impl Node {
     /// See `Cluster::begin_drain`.
     pub(crate) fn begin_drain(&self) {
-        self.health.note_draining();
-        self.observe(crate::serving::Observation::Stopping);
-        self.report();
+        self.observe(Observation::Stopping);
     }
 
     /// See `Cluster::wait_dispensable`.
@@ -56,7 +55,7 @@ impl Node {
                 None => "no leader is available to report on the other nodes".to_owned(),
             };
             // There is no quorum to protect, and builds need this node back soon.
-            if deadline <= Instant::now() || self.reads_without_quorum_left().is_some() {
+            if deadline <= Instant::now() || self.grace_period_left().is_some() {
                 return Err(missing);
             }
             sleep_until(deadline.min(Instant::now() + STATUS_INTERVAL)).await;

@@ -1,6 +1,7 @@
 //! What a node does when it is removed from its cluster: it stops serving before the change, and stops for good after it.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cratekeeper_faults::point;
@@ -10,6 +11,7 @@ use tokio::time::Instant;
 use crate::api::{Failure, NodeRole};
 use crate::node::startup::background;
 use crate::node::{JoinedNode, Node};
+use crate::serving::{Observation, Phase};
 
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -37,11 +39,7 @@ impl Node {
     /// newer ones. If it is still a member after `within`, it serves again.
     pub(crate) fn leave(self: &Arc<Node>, within: Duration) {
         tracing::info!("this node is being removed from its cluster");
-        *self.leaving_until.lock() = Some(Instant::now() + within);
-        self.health.note_leaving();
-        self.observe(crate::serving::Observation::Leaving { until: Instant::now() + within });
-        self.forfeit_allowance();
-        self.report();
+        self.observe(Observation::Leaving { until: Instant::now() + within });
         let node = self.clone();
         self.keep_running("catch up", async move {
             tokio::select! {
@@ -53,7 +51,7 @@ impl Node {
 
     /// True from a call to `leave` until the removal has failed.
     pub(crate) fn is_leaving(&self) -> bool {
-        let Some(until) = *self.leaving_until.lock() else {
+        let Phase::Leaving { until } = self.serving().phase else {
             return false;
         };
         Instant::now() < until || self.member().is_some_and(JoinedNode::is_being_removed)
@@ -61,7 +59,7 @@ impl Node {
 
     /// See `Cluster::has_left`.
     pub(crate) fn has_left(&self) -> bool {
-        let was_notified = self.leaving_until.lock().is_some();
+        let was_notified = matches!(self.serving().phase, Phase::Leaving { .. });
         was_notified && self.file.lock().removed
     }
 
@@ -74,11 +72,11 @@ impl Node {
         let committed = metrics.borrow_watched().committed_membership_config.clone();
         let is_member = committed.membership().get_node(&member.identity.node).is_some();
         if is_member {
-            self.health.note_member();
+            self.was_member.store(true, Ordering::Release);
             return member.network.is_refused();
         }
         // A node that is still catching up may see memberships from before it joined.
-        self.health.was_member()
+        self.was_member.load(Ordering::Acquire)
     }
 
     /// Asks the other members whether this node was removed. The newest membership known here lacks this node, but the leader may never
@@ -87,7 +85,7 @@ impl Node {
         let Some(member) = self.member() else { return };
         let members = member.members();
         let named = members.iter().any(|(node, _)| *node == member.identity.node);
-        if named || !self.health.was_member() {
+        if named || !self.was_member.load(Ordering::Acquire) {
             return;
         }
         for (node, at) in members {

@@ -8,6 +8,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 use crate::node::Node;
+use crate::serving::Observation;
 
 /// The announcement that this node will be removed. The leader waits for a limited time until it is dropped.
 #[derive(Debug)]
@@ -54,11 +55,9 @@ impl Node {
             return false;
         }
         notices.current = Some(Announced { expires, held });
-        self.health.note_removal_expected(true);
-        self.observe(crate::serving::Observation::RemovalExpected(true));
+        self.observe(Observation::RemovalExpected(true));
         drop(notices);
         tracing::info!("this node will be removed from its cluster, and now reports not ready");
-        self.report();
         true
     }
 
@@ -72,10 +71,8 @@ impl Node {
         if expired.is_none() {
             return;
         }
-        self.health.note_removal_expected(false);
-        self.observe(crate::serving::Observation::RemovalExpected(false));
+        self.observe(Observation::RemovalExpected(false));
         drop(notices);
         tracing::info!("this node was not removed, and continues");
-        self.report();
     }
 }

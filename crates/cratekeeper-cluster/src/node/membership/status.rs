@@ -27,8 +27,8 @@ impl Node {
             for other in &mut status.members {
                 other.this_node = other.node == me;
                 if other.this_node {
-                    other.disk = self.health.disk();
-                    other.diagnosis = self.health.diagnosis();
+                    other.disk = self.disk();
+                    other.diagnosis = self.diagnosis();
                 }
             }
         }
@@ -60,7 +60,8 @@ impl Node {
 
     /// Raft remembers the last leader, even if it is down or has lost its data.
     pub(crate) fn known_leader(&self, member: &JoinedNode) -> Option<u64> {
-        member.leader().map(|(leader, _)| leader).filter(|_| self.missing_voters().is_none())
+        let lacks_voters = self.serving().contact.missing_voters.is_some();
+        member.leader().map(|(leader, _)| leader).filter(|_| !lacks_voters)
     }
 
     /// See `Cluster::history`.

@@ -19,11 +19,19 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const CHECKS_PER_PROBE: u64 = 20;
 
 impl Node {
+    pub(crate) fn room(&self) -> Room {
+        *self.room.borrow()
+    }
+
+    pub(crate) fn disk(&self) -> DiskCondition {
+        DiskCondition::of(self.room(), self.writes.longest_wait())
+    }
+
     /// Called on the leader. True if too few voters have space for log entries, whoever leads.
     pub(crate) fn is_quorum_full(&self, member: &JoinedNode) -> bool {
         let is_full = |voter: u64| {
             if voter == member.identity.node {
-                return self.health.room() == Room::Full;
+                return self.room() == Room::Full;
             }
             member.peers.get(voter).is_some_and(|peer| peer.report.disk == DiskCondition::Full)
         };
@@ -32,9 +40,9 @@ impl Node {
     }
 
     async fn look_for_room(self: &Arc<Node>, probes: bool) -> (Room, Option<u64>) {
-        let (node, before) = (self.clone(), self.health.room());
+        let (node, before) = (self.clone(), self.room());
         let looking = spawn_blocking(move || {
-            let _pending = node.health.writes.begin();
+            let _pending = node.writes.begin();
             if probes && let Err(error) = probe(&node.options.data_dir.join("raftlog")) {
                 tracing::debug!(%error, "cannot probe the disk");
             }
@@ -70,7 +78,7 @@ pub(crate) async fn watch_room(node: Arc<Node>) {
             () = node.stopping.cancelled() => return,
             _ = ticks.tick() => {}
         }
-        let before = node.health.room();
+        let before = node.room();
         let probes = round % CHECKS_PER_PROBE == 0 && !cfg!(feature = "simulation");
         let (room, free_disk_bytes) = node.look_for_room(probes).await;
         node.report_resources(free_disk_bytes);
@@ -81,7 +89,7 @@ pub(crate) async fn watch_room(node: Arc<Node>) {
             } else {
                 tracing::info!(?room, "free disk space increased");
             }
-            node.health.note_room(room);
+            node.room.send_replace(room);
             node.report();
         }
     }

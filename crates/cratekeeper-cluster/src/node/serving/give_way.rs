@@ -8,14 +8,14 @@ use futures::future::join_all;
 use tokio::time::{Instant, timeout};
 
 use crate::api::MemberStatus;
-use crate::condition::{Condition, Fault};
+use crate::condition::{Condition, Diagnosis, Fault};
 use crate::disk_condition::DiskCondition;
 use crate::fitness::{Decision, Memory, Report, Survey, decide};
-use crate::node::serving::health::Probe;
 use crate::node::serving::replication_checks::CommitWait;
 use crate::node::{JoinedNode, Node};
 use crate::peer::AppliedReport;
 use crate::raft_types::Member;
+use crate::serving::{Observation, Probe};
 
 const DECISION_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) const PEER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -27,8 +27,9 @@ pub(crate) async fn keep_deciding(node: Arc<Node>) {
     let (mut was_stalled, mut gave_way) = (false, false);
     loop {
         let commit_wait = node.check_commits(member, &mut commits);
-        node.note_fault(Probe::Reads, node.read_error().map(|why| (Fault::DiskReads, why)));
-        let condition = node.health.condition();
+        let fault = node.read_error().map(|why| (Fault::DiskReads, why));
+        node.observe(Observation::Fault(Probe::Reads, fault));
+        let condition = node.condition();
         log_stall(&mut was_stalled, condition.disk == DiskCondition::Stalled);
 
         let reports =
@@ -41,8 +42,7 @@ pub(crate) async fn keep_deciding(node: Arc<Node>) {
 
         let decision = decide(survey, memory);
         memory = decision.memory;
-        node.health.note_gives_way(decision.gives_way);
-        node.observe(crate::serving::Observation::StepsAside(decision.gives_way));
+        node.observe(Observation::StepsAside(decision.gives_way));
         node.report();
         log_decision(&mut gave_way, decision.gives_way);
         if decision.steps_down && !node.is_quorum_full(member) {
@@ -74,11 +74,19 @@ fn log_decision(gave_way: &mut bool, gives_way: bool) {
 }
 
 impl Node {
+    pub(crate) fn condition(&self) -> Condition {
+        self.serving().condition.with_disk(self.disk())
+    }
+
+    pub(crate) fn diagnosis(&self) -> Diagnosis {
+        self.serving().condition.diagnosis(self.disk())
+    }
+
     /// A transfer needs a successor with the whole log. If entries are stuck here, the others must elect one without them.
     async fn step_down(self: &Arc<Node>, member: &JoinedNode, commit_wait: Duration) {
         let decision = self.decide_as_leader(member);
         let is_stuck = commit_wait >= PEER_TIMEOUT || decision.successors.is_empty();
-        if is_stuck && self.health.condition().fault >= Some(Fault::Replication) {
+        if is_stuck && self.condition().fault >= Some(Fault::Replication) {
             tracing::warn!("this leader pauses its heartbeats, so that the others elect a new one");
             self.host.delays.resign();
         } else if decision.has_better_successor
@@ -92,9 +100,9 @@ impl Node {
         Survey {
             now: Instant::now(),
             node: member.identity.node,
-            condition: self.health.condition(),
+            condition: self.condition(),
             leads: member.leads(),
-            is_catching_up: !self.health.has_caught_up() && !self.is_left_behind(),
+            is_catching_up: !self.serving().has_complete_lists(),
             voters: member.voters().into_iter().collect(),
             reports,
         }

@@ -1,5 +1,5 @@
 //! The tasks that drive the read lease; see `read_lease.rs`. They ask the leader for a read index whenever the lease needs one. They also ask
-//! once a second for `Health`, because a node without a quorum still serves reads, but cannot know whether a token was revoked.
+//! once a second for `ServingState`, because a node without a quorum still serves reads, but cannot know whether a token was revoked.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,6 +7,7 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
+use super::observing::moment;
 use crate::api::Delay;
 use crate::log_index::LogIndex;
 use crate::node::gauges::age;
@@ -15,6 +16,7 @@ use crate::node::write::visible::LEADER_APPLY_TIMEOUT;
 use crate::node::{JoinedNode, Node};
 use crate::peer::{Confirmation, NoQuorum};
 use crate::read_lease;
+use crate::serving::Observation;
 
 const CONFIRM_INTERVAL: Duration = Duration::from_secs(1);
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -46,7 +48,6 @@ pub(crate) async fn confirm(node: Arc<Node>) {
             && node.keep_up_with(answer.index, asked, deadline).await
         {
             node.note_confirmed(asked);
-            node.host.delays.note_progress();
         }
         node.report();
     }
@@ -55,11 +56,10 @@ pub(crate) async fn confirm(node: Arc<Node>) {
 /// Notices when the process was paused, and renews the leader's own lease while a quorum answers it.
 pub(crate) async fn watch_lease(node: Arc<Node>) {
     let lease = &node.host.lease;
-    let (mut was_behind, mut complained, mut was_unreached) = (false, false, false);
+    let Some(member) = node.member() else { return };
+    let mut logged = LoggedContact::default();
     while !node.stopping.is_cancelled() {
-        if let Some(member) = node.member()
-            && let Some(age) = member.quorum_age()
-        {
+        if let Some(age) = member.quorum_age() {
             member.trust_quorum(age);
             member.begin_term(age);
             // An older answer was recorded before. Because of rounding, it could look like a new one.
@@ -70,38 +70,55 @@ pub(crate) async fn watch_lease(node: Arc<Node>) {
         node.share_time();
         lease.tick();
         node.host.delays.tick();
-        if let Some(member) = node.member() {
-            if member.network.is_refused() {
-                node.observe(crate::serving::Observation::Refused);
-            }
-            let lag_entries = super::readiness::lag_of(&member.metrics());
-            let lacks_commits = !node.has_applied_known_commits(member);
-            node.observe(crate::serving::Observation::Tick { lag_entries, lacks_commits });
+
+        if member.network.is_refused() {
+            node.observe(Observation::Refused);
         }
-        if node.delay().is_some() {
-            lease.note_delay();
-        } else if lease.is_behind() || !node.health.knows_tokens_now() {
-            node.host.delays.note_outage();
-        }
-        let is_behind = node.health.has_caught_up() && lease.is_behind();
-        let complains = node.cannot_call_leader();
-        if is_behind != was_behind {
-            if is_behind {
-                tracing::warn!("this node is not ready: {}", node.why_behind());
-            } else {
-                tracing::info!("this node has all acknowledged changes again");
-            }
-        }
-        if complains && !complained {
-            tracing::warn!("the leader's heartbeats arrive, but this node cannot call it");
-        }
-        let current = (is_behind, complains, lease.is_unreached());
-        if current != (was_behind, complained, was_unreached) {
-            (was_behind, complained, was_unreached) = current;
-            node.report();
-        }
+        let (lag_entries, lacks_commits) =
+            (member.lag_entries(), !node.has_applied_known_commits(member));
+        node.observe(Observation::Tick { lag_entries, lacks_commits });
+        logged = log_changes(&node, logged);
         sleep_until(Instant::now() + read_lease::TICK).await;
     }
+}
+
+/// What changes with time alone, so that no observation logs and reports it.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+struct LoggedContact {
+    is_behind: bool,
+    cannot_call_leader: bool,
+    is_unreached: bool,
+    in_grace_period: bool,
+}
+
+fn log_changes(node: &Node, before: LoggedContact) -> LoggedContact {
+    let left = node.grace_period_left();
+    let after = LoggedContact {
+        is_behind: node.serving().has_complete_data() && node.lease().is_behind(),
+        cannot_call_leader: node.cannot_call_leader(),
+        is_unreached: node.lease().is_unreached(),
+        in_grace_period: left.is_some(),
+    };
+
+    match (before.is_behind, after.is_behind) {
+        (false, true) => tracing::warn!("this node is not ready: {}", node.why_behind()),
+        (true, false) => tracing::info!("this node has all acknowledged changes again"),
+        _ => {}
+    }
+    if after.cannot_call_leader && !before.cannot_call_leader {
+        tracing::warn!("the leader's heartbeats arrive, but this node cannot call it");
+    }
+    match (before.in_grace_period, left.map(|it| it.as_secs())) {
+        (false, Some(seconds_left)) => {
+            tracing::warn!(seconds_left, "this node serves reads without a quorum");
+        }
+        (true, None) => tracing::info!("reads without a quorum have ended"),
+        _ => {}
+    }
+    if after != before {
+        node.report();
+    }
+    after
 }
 
 /// Asks for a read index whenever the lease has ended or is about to, and whenever a read waits for one.
@@ -138,7 +155,7 @@ async fn request_read_index(node: &Node, keeps_up: bool) -> bool {
         tracing::debug!("no leader confirmed that this node is up to date");
         return keeps_up;
     };
-    node.forget_missing_voters();
+    node.observe(Observation::LeaderAnswered);
     lease.note_read_index(answer.index);
     lease.on_read_index(&request, answer.has_lease);
     let answered = Instant::now();
@@ -147,14 +164,12 @@ async fn request_read_index(node: &Node, keeps_up: bool) -> bool {
         if node.host.delays.waits_for_disk()
             && answered.elapsed() >= read_lease::READ_INDEX_TIMEOUT / 2
         {
-            node.observe(crate::serving::Observation::OnlyOwnDiskSlow);
-            node.host.delays.note_outage();
+            node.observe(Observation::OnlyOwnDiskSlow);
         }
         return false;
     }
     let keeps_up = answered.elapsed() <= APPLY_TIMEOUT;
     node.note_confirmed(request.sent_at);
-    node.host.delays.note_progress();
     lease.on_applied(&request, answer.has_lease && keeps_up);
     keeps_up
 }
@@ -170,10 +185,11 @@ async fn watch_for_leader(node: &Node) {
             if search == Search::NotFound && silence.lasted < read_lease::LEADERLESS_AFTER {
                 node.host.delays.note(Delay::Election);
             }
+            let is_partitioned = node.serving().partition(moment()).is_some();
             match search {
                 Search::Found => lease.on_leader_reported(),
                 Search::Unclear => {}
-                _ if member.network.is_refused() || node.cut_off().is_some() => {}
+                _ if member.network.is_refused() || is_partitioned => {}
                 Search::NotFound if !node.has_applied_known_commits(member) => lease.revoke(),
                 Search::NotFound | Search::NoAnswer => lease.on_no_leader(silence),
             }
@@ -201,16 +217,21 @@ impl JoinedNode {
 }
 
 impl Node {
+    /// Records that this node has applied everything acknowledged before `asked`.
+    pub(crate) fn note_confirmed(&self, asked: Instant) {
+        self.observe(Observation::Confirmed { asked, quorum_ms: self.state.clock.now_ms() });
+    }
+
     /// True if this node has applied everything that it knows to be in the log of a quorum.
-    pub(super) fn has_applied_known_commits(&self, member: &JoinedNode) -> bool {
+    fn has_applied_known_commits(&self, member: &JoinedNode) -> bool {
         let committed = LogIndex::from(member.raft.metrics().borrow_watched().cluster_committed);
         committed.max(self.host.lease.highest_read_index()) <= self.state.applied()
     }
 
     /// Returns true when this node has applied the log up to `index`. If that takes long, it gives up its lease.
     async fn keep_up_with(&self, index: LogIndex, asked: Instant, deadline: Instant) -> bool {
-        let waits_with_leader = asked.elapsed() >= LEADER_APPLY_TIMEOUT
-            && self.health.writes.longest_wait() >= APPLY_TIMEOUT;
+        let waits_with_leader =
+            asked.elapsed() >= LEADER_APPLY_TIMEOUT && self.writes.longest_wait() >= APPLY_TIMEOUT;
         if self.wait_applied(index, Instant::now() + APPLY_TIMEOUT).await {
             return true;
         }
@@ -228,20 +249,5 @@ impl Node {
             && leader
                 .zip(network)
                 .is_some_and(|((leader, _), network)| network.is_unreachable(leader))
-    }
-
-    /// Why this node lacks acknowledged changes, as text.
-    pub(crate) fn why_behind(&self) -> String {
-        let address = &self.options.peer_address;
-        let why = if let Some(delay) = self.host.delays.cause() {
-            delay.to_string()
-        } else if self.host.lease.is_silent() {
-            format!("no heartbeats arrive; check that the other nodes can connect to {address}")
-        } else if self.cannot_call_leader() {
-            "it cannot connect to the leader".to_owned()
-        } else {
-            "log entries arrive too late or are applied too slowly".to_owned()
-        };
-        format!("this node lacks acknowledged changes: {why}")
     }
 }

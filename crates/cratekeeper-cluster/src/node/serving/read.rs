@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use crate::api::{IndexFile, ReadError, UpstreamFile};
 use crate::node::Node;
 use crate::peer::{CallError, Confirmation, NoQuorum, ReadIndex};
-use crate::read_lease::READ_INDEX_TIMEOUT;
+use crate::serving::ServingState;
 use crate::store::StorageError;
 
 /// How long a node waits for newer data before it asks the leader. A follower rarely lags more than this.
@@ -30,7 +30,7 @@ impl Node {
         lower_name: &str,
         known_position: Option<u64>,
     ) -> Result<Option<Arc<IndexFile>>, ReadError> {
-        if self.is_left_behind() {
+        if self.serving().is_left_behind() {
             // What this node has never received must not look like missing crates or versions.
             return match self.state.index_file(lower_name)? {
                 Some(file) if is_new_enough(Some(&file), known_position) => Ok(Some(file)),
@@ -38,7 +38,7 @@ impl Node {
             };
         }
         // If a node that is starting or being removed does not catch up in time, the client can ask another node.
-        if !self.health.wait_caught_up(Instant::now() + CATCH_UP_TIMEOUT).await {
+        if !self.wait_complete_data(Instant::now() + CATCH_UP_TIMEOUT).await {
             return Err(ReadError::NotReady);
         }
 
@@ -64,9 +64,6 @@ impl Node {
         lower_name: &str,
         known_position: Option<u64>,
     ) -> Option<Arc<IndexFile>> {
-        if !self.can_read_locally() {
-            return None;
-        }
         // On an error, fall back to `index_file`, which reports it.
         let file = self.state.index_file(lower_name).ok()??;
         is_new_enough(Some(&file), known_position).then_some(file)
@@ -78,8 +75,8 @@ impl Node {
         krate: &UpstreamCrateId,
         known_position: Option<u64>,
     ) -> Result<Option<Arc<UpstreamFile>>, ReadError> {
-        let is_left_behind = self.is_left_behind();
-        if !is_left_behind && !self.health.wait_caught_up(Instant::now() + CATCH_UP_TIMEOUT).await {
+        let is_left_behind = self.serving().is_left_behind();
+        if !is_left_behind && !self.wait_complete_data(Instant::now() + CATCH_UP_TIMEOUT).await {
             return Err(ReadError::NotReady);
         }
 
@@ -111,87 +108,15 @@ impl Node {
         known_position: Option<u64>,
     ) -> Option<Arc<UpstreamFile>> {
         let is_behind = known_position.is_some_and(|known| self.state.newest() < known);
-        if is_behind || !self.can_read_locally() {
+        if is_behind {
             return None;
         }
         self.state.upstream_file_at_once(krate)
     }
 
-    fn can_read_locally(&self) -> bool {
-        self.health.has_caught_up() && self.host.lease.permits_reads()
-    }
-
-    /// True if this node was restarted after a quorum of the voters had lost its data. It then serves what it has.
-    pub(crate) fn is_left_behind(&self) -> bool {
-        !self.health.has_caught_up() && self.is_quorum_lost() && self.has_supported_level()
-    }
-
-    /// Like `barrier`, but all waiting requests share one read index. Any client can cause these, with an invented ETag or token.
-    pub(crate) async fn shared_barrier(&self, deadline: Instant) -> Result<(), ReadError> {
-        let began = Instant::now();
-        let mut until = deadline;
-        while Instant::now() < until && !self.expects_no_leader() {
-            // The leader may change during a request for a read index.
-            let next = Instant::now() + READ_INDEX_TIMEOUT;
-            if self.host.lease.wait_read_index(until.min(next)).await {
-                return Ok(());
-            }
-            until = self.extend_deadline(until, began);
-        }
-        Err(ReadError::Behind)
-    }
-
-    /// See `Cluster::wait_current`.
-    pub(crate) async fn wait_current(&self) -> Result<(), ReadError> {
-        if self.cut_off().is_some() && self.expects_no_leader() {
-            return Err(ReadError::CutOff);
-        }
-        let waited = self.wait_readable().await;
-        // That wait succeeds on a node that has not caught up since its start.
-        if self.cut_off().is_some() { Err(ReadError::CutOff) } else { waited }
-    }
-
-    async fn wait_readable(&self) -> Result<(), ReadError> {
-        while self.health.has_caught_up() && !self.host.lease.wait_readable().await {
-            if self.delay().is_none() {
-                return Err(ReadError::Behind);
-            }
-        }
-        Ok(())
-    }
-
-    /// See `Cluster::knows_tokens`.
-    pub(crate) async fn knows_tokens(&self, deadline: Instant) -> bool {
-        let began = Instant::now();
-        let mut until = deadline;
-        while !self.knows_tokens_now() {
-            // A confirmation ends this wait, but the start of reads without a quorum does not.
-            if self.health.knows_tokens(until.min(Instant::now() + RETRY_INTERVAL)).await {
-                break;
-            }
-            if Instant::now() < until {
-                continue;
-            }
-            until = self.extend_deadline(until, began);
-            if until <= Instant::now() {
-                return false;
-            }
-        }
-        true
-    }
-
-    /// Returns a deadline that leaves time for another read index, if the cluster is only slow.
-    fn extend_deadline(&self, deadline: Instant, began: Instant) -> Instant {
-        let latest = began + self.options.request_timeout;
-        match self.delay() {
-            Some(_) => deadline.max(latest.min(Instant::now() + READ_INDEX_TIMEOUT)),
-            None => deadline,
-        }
-    }
-
     /// When this succeeds, everything acknowledged before the call is applied on this node.
     pub(crate) async fn barrier(&self, deadline: Instant) -> Result<(), ReadError> {
-        if self.expects_no_leader() {
+        if self.ask(ServingState::expects_no_leader) {
             return Err(ReadError::Behind);
         }
         let index = self

@@ -10,8 +10,8 @@ use crate::disk_condition::{DISK_WAIT_MAX, DiskCondition};
 use crate::log_index::LogIndex;
 use crate::node::gauges::age;
 use crate::node::serving::give_way::PEER_TIMEOUT;
-use crate::node::serving::health::Probe;
 use crate::node::{JoinedNode, Node};
+use crate::serving::{Observation, Probe};
 
 const ECHO_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -32,7 +32,7 @@ impl Node {
         let replicated = member.replicated_to_quorum();
         let is_waiting = member.quorum_age().is_some_and(|age| age <= PEER_TIMEOUT)
             && replicated < member.last_log_index()
-            && self.health.condition().can_vote()
+            && self.condition().can_vote()
             && member.quorum_accepts_entries(wait.followed_at);
         let earlier = wait.stuck.filter(|(index, _)| *index == replicated);
         wait.stuck = is_waiting.then(|| earlier.unwrap_or((replicated, Instant::now())));
@@ -41,7 +41,7 @@ impl Node {
         let why =
             "a quorum answers its heartbeats, but has accepted no log entry for over 20 seconds";
         let fault = (waited > DISK_WAIT_MAX).then(|| (Fault::Replication, why.to_owned()));
-        self.note_fault(Probe::Commits, fault);
+        self.observe(Observation::Fault(Probe::Commits, fault));
         waited
     }
 
@@ -57,7 +57,8 @@ impl Node {
             && is_heard().await;
 
         let why = "small messages arrive, but large ones do not";
-        self.note_fault(Probe::Echo, are_lost.then(|| (Fault::Replication, why.to_owned())));
+        let fault = are_lost.then(|| (Fault::Replication, why.to_owned()));
+        self.observe(Observation::Fault(Probe::Echo, fault));
     }
 }
 

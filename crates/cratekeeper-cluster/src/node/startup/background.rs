@@ -20,9 +20,9 @@ use crate::node::serving::disk_watch;
 use crate::node::serving::give_way;
 use crate::node::serving::missing_voters;
 use crate::node::serving::quorum_contact;
-use crate::node::serving::shared_store;
-use crate::node::serving::without_quorum;
+use crate::node::serving::{announcing, confirmed_file};
 use crate::raft_types::ServerMetrics;
+use crate::serving::Observation;
 
 /// Timeout of one attempt to catch up with the leader.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -36,7 +36,8 @@ const COMPARE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Starts the tasks. The node must have joined its cluster.
 pub(crate) fn start(node: &Arc<Node>) {
-    without_quorum::start(node);
+    confirmed_file::start(node);
+    node.keep_running("write the quorum record", announcing::keep_announcing(node.clone()));
     node.keep_running("catch up", catch_up(node.clone()));
     node.keep_running("confirm", quorum_contact::confirm(node.clone()));
     node.keep_running("watch contact", quorum_contact::watch_lease(node.clone()));
@@ -55,7 +56,6 @@ pub(crate) fn start(node: &Arc<Node>) {
     node.keep_running("count elections", elections::count(node.clone()));
     node.keep_running("heed complaints", elections::heed_complaints(node.clone()));
     node.keep_running("find missing voters", missing_voters::watch(node.clone()));
-    node.keep_running("compare stores", shared_store::keep_comparing(node.clone()));
 }
 
 impl Node {
@@ -90,10 +90,8 @@ pub(crate) async fn catch_up(node: Arc<Node>) {
             && node.has_supported_level()
             && !node.is_leaving()
         {
-            node.health.note_caught_up();
-            node.observe(crate::serving::Observation::CaughtUp);
+            node.observe(Observation::CaughtUp);
             node.note_confirmed(asked);
-            node.report();
             warn_of_another_role(&node);
             return;
         }

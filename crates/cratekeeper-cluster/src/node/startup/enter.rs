@@ -9,7 +9,8 @@ use tokio::time::sleep;
 use crate::api::{Start, StoreOwner, StoreProblem};
 use crate::identity::Identity;
 use crate::node::Node;
-use crate::node::integrity::older_copies::keep_recording;
+use crate::node::serving::storage;
+use crate::serving::Observation;
 use cratekeeper_base::with_causes;
 
 const STORE_RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -32,7 +33,7 @@ impl Node {
         self.wait_for_upgrade(&identity).await?;
         let recorder = self.check_copy(&identity).await?;
         let member = self.start_raft(identity).await.map_err(|error| with_causes(&error))?;
-        self.keep_running("record progress", keep_recording(self.clone(), recorder));
+        self.keep_running("observe blob storage", storage::observe(self.clone(), recorder));
         if member.identity.node == 1
             && let Start::Found { admin, admin_token, admin_token_hash, .. } = &self.options.start
         {
@@ -107,11 +108,6 @@ impl Node {
 
     /// Logs each reason once, and shows it to probes.
     pub(crate) fn report_waiting(&self, why: String) {
-        self.observe(crate::serving::Observation::Waiting(why.clone()));
-        let mut waiting = self.waiting.lock();
-        if waiting.as_ref() != Some(&why) {
-            tracing::warn!(why, "waiting to join the cluster");
-            *waiting = Some(why);
-        }
+        self.observe(Observation::Waiting(why));
     }
 }

@@ -19,7 +19,7 @@ use crate::disk_space;
 use crate::log_index::LogIndex;
 use crate::node::integrity::corruption::while_starting;
 use crate::node::membership::feature_level;
-use crate::node::serving::health::Health;
+use crate::node::serving::observing::SharedServingState;
 use crate::node::startup::raft_thread::RaftThread;
 use crate::node::startup::restore::check_unfinished;
 use crate::node::startup::volume::{certificates, open_volume};
@@ -97,7 +97,7 @@ impl Node {
             node.watch_certificates(tls.clone());
         }
         // Clients can upload tarballs before this node is a member.
-        node.use_store(StoreUse::NotCompared);
+        node.options.tarball_store.restrict(&StoreUse::NotCompared);
         if let Some(bound) = bound {
             node.keep_running("answer other nodes", bound.serve(host, tls));
         }
@@ -133,7 +133,6 @@ impl Node {
         let reports = watch::Sender::new(AppliedReport::default());
         let stopping = CancellationToken::new();
         let room = disk_space::watched(&options.data_dir, options.disk_reserve_bytes);
-        let health = Health::new(room, stores.log.writes(), options.token_trust);
         let file = Arc::new(Mutex::new(file));
         let host = Arc::new(PeerHost {
             file: file.clone(),
@@ -147,7 +146,7 @@ impl Node {
             lease: ReadLease::new(LeaseTimeouts::new(options.raft.heartbeat)),
             cookie_key: CookieKey::random(),
             delays: Arc::new(Delays::new(options.raft.election_min, options.raft.election_max)),
-            room: health.watch_room(),
+            room: room.subscribe(),
             invitations: watch::Sender::new(None),
             stopping: stopping.clone(),
             joined: OnceLock::new(),
@@ -155,7 +154,9 @@ impl Node {
             predecessor: None.into(),
         });
         Arc::new(Node {
-            shadow: crate::node::serving::shadow::Shadow::new(&options),
+            serving: SharedServingState::new(&options),
+            room,
+            writes: stores.log.writes(),
             options,
             file,
             state: Arc::new(stores.state),
@@ -168,15 +169,12 @@ impl Node {
             dialer,
             reports,
             lanes: Default::default(),
-            health,
-            waiting: Mutex::default(),
+            wants_write_test: false.into(),
+            was_member: false.into(),
             removing: tokio::sync::Mutex::default(),
             removal_notices: Mutex::default(),
             downloads_reader: Mutex::default(),
             downloaders_reader: Mutex::default(),
-            leaving_until: Mutex::default(),
-            missing_voters: Mutex::default(),
-            without_quorum: Mutex::default(),
             failure: watch::Sender::new(None),
             stopping,
             thread,

@@ -100,7 +100,7 @@ impl Node {
             // The level is about to rise, and the caller retries.
             return Err(CallError::NotLeader(None));
         }
-        if self.health.room() >= room_for(&request.command) && !self.is_quorum_full(member) {
+        if self.room() >= room_for(&request.command) && !self.is_quorum_full(member) {
             return Ok(());
         }
 

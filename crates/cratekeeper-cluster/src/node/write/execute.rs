@@ -45,9 +45,7 @@ impl Node {
         let mut may_be_written = false;
         loop {
             // `NoLeader` tells the client that nothing was written.
-            let may_give_up = !may_be_written && self.host.delays.current().is_none();
-            if may_give_up && (self.expects_no_leader() || self.health.is_stranded(deadline).await)
-            {
+            if !may_be_written && !self.may_hold_write(deadline).await {
                 return Err(ExecuteError::NoLeader);
             }
 

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_cluster::{
-    ClusterStatus, Diagnosis, DiskCondition, Fault, MemberRole, MemberStatus, ReadError,
+    BuildOutlook, ClusterStatus, Diagnosis, DiskCondition, Fault, MemberRole, MemberStatus,
+    ReadError, Reason,
 };
 use cratekeeper_domain::Timestamp;
 use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_services::app::{App, ReadAccess};
+use cratekeeper_services::app::App;
 
 /// Certificates that expire sooner are a problem. The alert has the same limit.
 const CERTIFICATE_WARNING_MS: u64 = 14 * DAY_MS;
@@ -50,7 +51,7 @@ pub async fn examine(app: &App) -> Result<(ClusterStatus, HealthReport), ReadErr
     for member in &mut status.members {
         member.leader = false;
     }
-    let builds = outage_notice(app).unwrap_or_else(|| builds_without_majority(app).to_owned());
+    let builds = about_builds(app.cluster.build_outlook());
     let mut verdict = without_majority(app.cluster.missing_voters(), &builds);
     let own = status.members.iter().find(|it| it.this_node && it.disk >= DiskCondition::Full);
     if let Some(own) = own {
@@ -61,29 +62,34 @@ pub async fn examine(app: &App) -> Result<(ClusterStatus, HealthReport), ReadErr
     Ok((status, verdict))
 }
 
-/// Returns what happens to builds if this node is cut off, or serves without a quorum.
-pub fn outage_notice(app: &App) -> Option<String> {
-    if app.cluster.is_cut_off() {
-        return Some("Builds fail on this node, because it is cut off: the blob storage indicates that the registry has continued without it.".to_owned());
-    }
-    let left = match app.cluster.reads_without_quorum_left()?.as_secs() {
-        seconds @ ..60 => format!("{seconds} s"),
-        seconds @ 60..3600 => format!("{} min", seconds / 60),
-        seconds => format!("{} h {} min", seconds / 3600, seconds / 60 % 60),
+/// Says what happens to builds on a node without a quorum.
+pub fn about_builds(outlook: BuildOutlook) -> String {
+    let sentence = match outlook {
+        BuildOutlook::WorkFor(left) => {
+            let left = match left.as_secs() {
+                seconds @ ..60 => format!("{seconds} s"),
+                seconds @ 60..3600 => format!("{} min", seconds / 60),
+                seconds => format!("{} h {} min", seconds / 3600, seconds / 60 % 60),
+            };
+            return format!(
+                "Builds still work for another {left}, with versions that were used here before."
+            );
+        }
+        BuildOutlook::Work => {
+            "Builds continue to work on this node. It accepts tokens until `registry.token_trust_seconds` have passed."
+        }
+        BuildOutlook::WorkWithoutTokens => "Builds without a token continue to work.",
+        BuildOutlook::Fail(Reason::Partitioned) => {
+            "Builds fail on this node, because it is cut off: the blob storage indicates that the registry has continued without it."
+        }
+        BuildOutlook::Fail(Reason::UnknownTokens) => {
+            "Builds fail as well, because tokens cannot be checked."
+        }
+        BuildOutlook::Fail(Reason::Behind | Reason::NoQuorum) => {
+            "Builds fail on this node, because it has not caught up since its start. Do not restart nodes that still serve them."
+        }
     };
-    Some(format!("Builds still work for another {left}, with versions that were used here before."))
-}
-
-fn builds_without_majority(app: &App) -> &'static str {
-    if app.cluster.knows_tokens_now() {
-        "Builds continue to work on this node. It accepts tokens until `registry.token_trust_seconds` have passed."
-    } else if app.settings.read_access == ReadAccess::Authenticated {
-        "Builds fail as well, because tokens cannot be checked."
-    } else if app.cluster.must_have_caught_up().is_ok() {
-        "Builds without a token continue to work."
-    } else {
-        "Builds fail on this node, because it has not caught up since its start. Do not restart nodes that still serve them."
-    }
+    sentence.to_owned()
 }
 
 fn without_majority(missing: Option<String>, builds: &str) -> HealthReport {

@@ -109,7 +109,7 @@ impl Checker {
         id: &PublicId,
         known: Option<&Record>,
     ) -> Result<(), MirrorFailure> {
-        let lacks_quorum = self.cluster.reads_without_quorum_left().is_some();
+        let lacks_quorum = self.cluster.grace_period_left().is_some();
         if known.is_none_or(|record| lacks_quorum && record.document.is_empty()) {
             confirm_public(&self.cluster, id).await
         } else {

@@ -25,7 +25,7 @@ pub(super) async fn owned_history(cluster: &Cluster, store: &Store) -> anyhow::R
     cluster.barrier(deadline).await?;
     let here = cluster.history()?;
     ensure!(cluster.is_leader(), "another node leads the cluster now");
-    if let Some(problem) = why_taken(cluster, store, &here).await? {
+    if let Some(problem) = why_taken(store, &cluster.lineage()?).await? {
         bail!("{problem}");
     }
     Ok(here)

@@ -13,7 +13,6 @@ use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout};
 
 use super::leader::{owned_history, time_ms};
-use super::leader_time_ms;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(10 * 60);
 /// After this time, too many of the files may have been downloaded again. The next cleaning does the rest.
@@ -25,7 +24,7 @@ pub(in crate::serve) struct PublicCleaning(pub(in crate::serve) Arc<App>);
 
 impl LeaderTask for PublicCleaning {
     fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
-        leader_time_ms(cluster)
+        cluster.cleanup_time_ms()
     }
 
     fn run(&mut self, turn: LeaderTurn) -> BoxFuture<'_, Duration> {
@@ -40,7 +39,7 @@ impl LeaderTask for PublicCleaning {
                 };
                 next_at = Instant::now() + RETRY_INTERVAL;
                 // Otherwise, the node has just started, or the next leader continues.
-                if app.cluster.readiness().ready && app.cluster.is_leader() {
+                if app.cluster.is_ready_leader() {
                     let (upstream, error) = (mirror.name.as_str(), format!("{error:#}"));
                     tracing::warn!(upstream, error, "cannot clean unused public files");
                 }

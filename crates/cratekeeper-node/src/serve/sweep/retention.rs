@@ -11,7 +11,6 @@ use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use super::leader::owned_history;
-use super::leader_time_ms;
 
 /// The pause after a failure doubles from the first of these to the second.
 const RETRY_MIN: Duration = Duration::from_secs(1);
@@ -28,7 +27,7 @@ pub(in crate::serve) struct DailyRetention {
 
 impl LeaderTask for DailyRetention {
     fn time_ms(&self, cluster: &Cluster) -> Option<u64> {
-        leader_time_ms(cluster)
+        cluster.cleanup_time_ms()
     }
 
     fn run(&mut self, turn: LeaderTurn) -> BoxFuture<'_, Duration> {
@@ -45,7 +44,7 @@ impl LeaderTask for DailyRetention {
                     self.retry = Duration::ZERO;
                 }
                 // The next leader continues.
-                Err(_) if leader_time_ms(&self.app.cluster).is_none() => return Duration::ZERO,
+                Err(_) if self.app.cluster.cleanup_time_ms().is_none() => return Duration::ZERO,
                 Err(error) => {
                     let text = format!("{error:#}");
                     if self.app.storage.retention.set_failure(Some(&text)) {

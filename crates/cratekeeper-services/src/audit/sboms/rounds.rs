@@ -144,7 +144,7 @@ impl Rounds {
         let awaits_crates =
             self.crates.is_busy() && self.crates.prioritize(&survey.unread_crates().collect());
         let is_complete = self.unread.is_empty() && !awaits_crates && !survey.basis.lacks_downloads;
-        let may_report = is_complete && app.cluster.is_leader() && app.cluster.has_quorum();
+        let may_report = is_complete && app.cluster.leads_quorum();
         if may_report && self.has_lists && !self.is_reported {
             self.watch.report(app, &survey).await?;
         }

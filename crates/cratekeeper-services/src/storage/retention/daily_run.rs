@@ -364,7 +364,7 @@ impl<'a> DailyRun<'a> {
     /// Returns the number of events. Fails if the basis of the whole run no longer holds.
     async fn execute(&self, command: Command) -> anyhow::Result<u64> {
         let cluster = &self.app.cluster;
-        let now_ms = cluster.deletion_time_ms().filter(|_| !cluster.is_draining());
+        let now_ms = cluster.cleanup_time_ms();
         let today = day_of(now_ms.context("another node leads the cluster now")?);
         ensure!(today == self.summary.day, "the day has changed");
         let position = self.basis.storage.rules_position();

@@ -2,7 +2,6 @@
 //! cluster was running. Each node writes its record to its own store, and asks the leader whether it finds the same record there. A leader
 //! that has just started asks the other voters.
 
-use std::mem::discriminant;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,153 +10,37 @@ use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use crate::api::StoreUse;
+use crate::condition::Fault;
 use crate::node::{JoinedNode, Node};
+use crate::serving::{Comparison, Observation, Probe};
 
-const COMPARE_INTERVAL: Duration = Duration::from_secs(10);
-/// The same while a store does not respond, or this node uses another one. It may then have to transfer leadership.
-const TROUBLED_INTERVAL: Duration = Duration::from_secs(1);
-/// The same while the leader may not have seen the newest record, or has just started itself.
-const DOUBTED_INTERVAL: Duration = Duration::from_millis(200);
-/// How often a node looks for a leader. This sends nothing, and the node is not ready before its first comparison.
-const LEADER_INTERVAL: Duration = Duration::from_millis(50);
+/// Time limit for the leader, which reads the record in its blob storage.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The same for the voters that a new leader asks. One that is away must not delay the start of a cluster.
 const VOTERS_TIMEOUT: Duration = Duration::from_millis(500);
-/// A difference must last this long, because network file systems may show the previous version of a file for a while.
-const DOUBT: Duration = Duration::from_secs(5);
-/// It must also be found this often in a row, because a pause lets time pass without any evidence.
-const DIFFERENCES_MIN: u32 = 10;
-/// How long a leader waits for a node with the previous leader's store.
-const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(30);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Result of one comparison.
-#[derive(Debug)]
-enum Comparison {
-    NoLeader,
-    Same,
-    Different {
-        other: u64,
-    },
-    /// This node's store does not respond.
-    Away(String),
-    /// The leader does not answer, or its store does not respond.
-    Unknown(String),
-    /// This node leads, although the previous leader used another store.
-    Leads,
-}
-
-impl Comparison {
-    /// How long such a result must last before the node acts on it.
-    fn doubt(&self) -> Duration {
-        match self {
-            Comparison::NoLeader | Comparison::Same | Comparison::Away(_) => Duration::ZERO,
-            Comparison::Different { .. } | Comparison::Unknown(_) => DOUBT,
-            Comparison::Leads => SUCCESSOR_TIMEOUT,
-        }
-    }
-
-    /// Time until the next comparison.
-    fn pause(&self, is_certain: bool) -> Duration {
-        match self {
-            Comparison::NoLeader => LEADER_INTERVAL,
-            Comparison::Different { .. } | Comparison::Unknown(_) if !is_certain => {
-                DOUBTED_INTERVAL
-            }
-            Comparison::Different { .. }
-            | Comparison::Away(_)
-            | Comparison::Unknown(_)
-            | Comparison::Leads => TROUBLED_INTERVAL,
-            Comparison::Same => COMPARE_INTERVAL,
-        }
-    }
-}
-
-/// Runs until the node stops.
-pub(crate) async fn keep_comparing(node: Arc<Node>) {
-    let Some(member) = node.member() else { return };
+pub(super) async fn keep_comparing(node: &Arc<Node>, member: &JoinedNode) {
     let mut agreed = None;
-    let mut last = Comparison::NoLeader;
-    let (mut since, mut count) = (Instant::now(), 0_u32);
-    while !node.stopping.is_cancelled() {
-        let compared = node.compare_store(member, &mut agreed, &last).await;
-        use crate::serving::Comparison as New;
-        node.observe(crate::serving::Observation::Compared(match &compared {
-            Comparison::NoLeader => New::NoLeader,
-            Comparison::Same => New::Same,
-            Comparison::Different { other } => New::Different { other: *other },
-            Comparison::Away(why) => New::Away(why.clone()),
-            Comparison::Unknown(why) => New::Unknown(why.clone()),
-            Comparison::Leads => New::Leads,
-        }));
-        if discriminant(&compared) != discriminant(&last) {
-            (since, count) = (Instant::now(), 0);
-        }
-        count = count.saturating_add(1);
-
-        let is_new = matches!(compared, Comparison::Different { .. }) && count < DIFFERENCES_MIN;
-        let is_certain = !is_new && compared.doubt() <= since.elapsed();
-        let pause = compared.pause(is_certain);
-        if is_certain {
-            node.heed_comparison(&compared);
-        }
-        last = compared;
-        tokio::select! {
-            () = node.stopping.cancelled() => {}
-            () = sleep(pause) => {}
-        }
+    loop {
+        node.observe(Observation::Compared(node.compare_store(member, &mut agreed).await));
+        let pause = node.serving().storage.comparison_interval(Instant::now());
+        sleep(pause).await;
     }
 }
 
 impl Node {
-    fn heed_comparison(&self, compared: &Comparison) {
-        match compared {
-            // If no node with the previous leader's store can lead, this store counts from now on.
-            Comparison::Same | Comparison::Leads => self.use_store(StoreUse::Shared),
-            Comparison::Different { other } => {
-                self.use_store(StoreUse::Different { other: *other });
-            }
-            Comparison::Away(why) | Comparison::Unknown(why) => {
-                if matches!(self.health.store(), StoreUse::NotCompared | StoreUse::Unclear(_)) {
-                    self.use_store(StoreUse::Unclear(why.clone()));
-                }
-            }
-            Comparison::NoLeader => {}
-        }
-    }
-
-    /// Records whether this node may use its tarball store, and informs the store.
-    pub(crate) fn use_store(&self, state: StoreUse) {
-        let before = self.health.note_store(state.clone());
-        self.options.tarball_store.restrict(&state);
-        if before == state {
-            return;
-        }
-        match (&state, state.problem()) {
-            (StoreUse::Different { .. }, Some(problem)) => tracing::error!("{problem}"),
-            (StoreUse::Unclear(_), Some(problem)) => tracing::warn!("{problem}"),
-            (StoreUse::Shared, _) if before != StoreUse::NotCompared => {
-                tracing::info!(
-                    "this node has confirmed that it uses the same blob storage as the leader"
-                );
-            }
-            _ => {}
-        }
-        self.report();
-    }
-
-    /// `agreed`: the last term in which the leader found the same record, and the record. `last`: the result of the last comparison.
+    /// `agreed`: the last term in which the leader found the same record, and the record.
     async fn compare_store(
         self: &Arc<Node>,
         member: &JoinedNode,
         agreed: &mut Option<(u64, Bytes)>,
-        last: &Comparison,
     ) -> Comparison {
         let Some((leader, at)) = member.leader() else {
             return Comparison::NoLeader;
         };
         if leader == member.identity.node {
-            return self.compare_as_leader(member, last).await;
+            return self.compare_as_leader(member).await;
         }
         let term = member.metrics().current_term;
         let ours = match self.own_record(member).await {
@@ -200,18 +83,15 @@ impl Node {
     }
 
     /// The leader's store is the one that counts. So a node with another one does not lead if it can avoid it.
-    async fn compare_as_leader(
-        self: &Arc<Node>,
-        member: &JoinedNode,
-        last: &Comparison,
-    ) -> Comparison {
+    async fn compare_as_leader(self: &Arc<Node>, member: &JoinedNode) -> Comparison {
         if !member.leads() {
             return Comparison::NoLeader;
         }
-        match self.health.store() {
+        let usage = self.serving().storage.usage.clone();
+        match usage {
             StoreUse::Shared => return Comparison::Same,
             StoreUse::NotCompared | StoreUse::Unclear(_) => {
-                return self.compare_with_voters(member, last).await;
+                return self.compare_with_voters(member).await;
             }
             StoreUse::Different { .. } => {}
         }
@@ -225,12 +105,12 @@ impl Node {
 
     /// For a leader that has not compared its store yet. Only voters that have compared theirs answer. If there are none, this node's
     /// store counts. Readers do not matter, because none of them can lead instead.
-    async fn compare_with_voters(&self, member: &JoinedNode, last: &Comparison) -> Comparison {
+    async fn compare_with_voters(&self, member: &JoinedNode) -> Comparison {
         let found = member.records_at_voters().await;
         let Some((other, _)) = found.first() else {
-            return match last {
+            return match self.serving().storage.last_comparison {
                 // The voter that found this difference does not answer now.
-                Comparison::Different { other } => Comparison::Different { other: *other },
+                Comparison::Different { other } => Comparison::Different { other },
                 _ => Comparison::Same,
             };
         };
@@ -250,9 +130,19 @@ impl Node {
         &self,
         incarnation: &str,
     ) -> Result<Option<Bytes>, String> {
-        match self.health.store().problem() {
+        let problem = self.serving().storage.usage.problem();
+        match problem {
             Some(problem) => Err(problem),
             None => self.stored_record(incarnation).await,
+        }
+    }
+
+    /// Fails at once if blob storage is known to be away. A starting node is not ready before it has a result.
+    async fn stored_record(&self, incarnation: &str) -> Result<Option<Bytes>, String> {
+        let fault = self.serving().condition.faults.get(&Probe::Record).cloned();
+        match fault {
+            Some((Fault::BlobReads, why)) => Err(why),
+            _ => self.read_record(incarnation).await,
         }
     }
 }
@@ -314,8 +204,8 @@ mod tests {
             NodeOptions { role: NodeRole::Reader, records: changing(), ..place.options(1) };
 
         let reader = Cluster::start(options).await.expect("starts");
-        until(|| reader.node.health().store() != StoreUse::NotCompared).await;
-        assert_eq!(reader.node.health().store(), StoreUse::Shared);
+        until(|| reader.node.serving().storage.usage != StoreUse::NotCompared).await;
+        assert_eq!(reader.node.serving().storage.usage, StoreUse::Shared);
     }
 
     #[tokio::test(flavor = "multi_thread")]
@@ -331,7 +221,7 @@ mod tests {
 
         let moved = NodeOptions { records: elsewhere(), ..place.options(0) };
         let voter = Cluster::start(moved).await.expect("starts");
-        let differs = || matches!(voter.node.health().store(), StoreUse::Different { .. });
+        let differs = || matches!(voter.node.serving().storage.usage, StoreUse::Different { .. });
         until(|| voter.readiness().ready || differs()).await;
         assert!(!differs(), "{}", voter.readiness().reason);
     }

@@ -6,19 +6,21 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::record::QuorumRecord;
-use super::{STORE_TIMEOUT, TICK};
+use super::storage::within;
 use crate::log_index::LogIndex;
 use crate::node::gauges::age;
-use crate::node::integrity::older_copies::within;
 use crate::node::{JoinedNode, Node, checked_json};
+use crate::serving::QuorumRecord;
 
+const TICK: Duration = Duration::from_millis(250);
 const WRITE_INTERVAL: Duration = Duration::from_secs(2);
+/// A longer pause between two writes would look like the loss of the quorum.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(3);
 const MISSING_AFTER: Duration = Duration::from_secs(3);
 /// A single write could fail, or the late write of an earlier leader could replace it.
 const REMOVAL_REPEATED_FOR: Duration = Duration::from_secs(60);
 
-pub(super) async fn keep_announcing(node: Arc<Node>) {
+pub(crate) async fn keep_announcing(node: Arc<Node>) {
     let Some(member) = node.member() else { return };
     let mut known = BTreeSet::<u64>::new();
     let mut repeat_until = Instant::now();
@@ -70,5 +72,13 @@ fn current_record(node: &Node, member: &JoinedNode, counter: u64) -> QuorumRecor
 async fn write(node: &Node, record: &QuorumRecord) -> Result<(), String> {
     let Some(name) = node.quorum_record_name() else { return Ok(()) };
     let text = checked_json::encode(record).map_err(|error| error.to_string())?;
-    within(STORE_TIMEOUT, (node.options.records.write)(name, text.into())).await
+    within(WRITE_TIMEOUT, (node.options.records.write)(name, text.into())).await
+}
+
+impl Node {
+    /// Returns `None` until this node has the history at a level at which it may serve.
+    pub(super) fn quorum_record_name(&self) -> Option<String> {
+        let (history, _) = self.installation().ok()?;
+        self.has_supported_level().then(|| QuorumRecord::name(&history))
+    }
 }

@@ -8,13 +8,14 @@ use cratekeeper_base::spawn_blocking;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-use super::TICK;
-use super::allowance::{Allowance, Moment, SAVE_INTERVAL, SavedAllowance};
+use super::observing::moment;
 use crate::log_index::LogIndex;
 use crate::node::{Node, checked_json};
+use crate::serving::{GracePeriod, Observation, SAVE_INTERVAL, SavedGracePeriod};
 use crate::store::write_durably;
 
 const FILE_NAME: &str = "CONFIRMED";
+const TICK: Duration = Duration::from_millis(250);
 /// Time between two syncs of the state while entries are applied. A power cut can take those since the last one.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -24,23 +25,31 @@ struct ConfirmedFile {
     history: String,
     /// The state was synced up to this entry.
     applied: LogIndex,
-    allowance: SavedAllowance,
+    #[serde(rename = "allowance")]
+    period: SavedGracePeriod,
 }
 
-/// Returns the allowance of the last run, if it belongs to this state.
-pub(super) fn load(node: &Node) -> Option<Allowance> {
+/// Call this before anything can confirm the node.
+pub(crate) fn start(node: &Arc<Node>) {
+    if node.options.reads_without_quorum.is_zero() {
+        // Without the setting, nothing would erase the file after a partition.
+        return remove(node);
+    }
+    if let Some(saved) = load(node) {
+        node.observe(Observation::SavedGracePeriod(saved));
+    }
+    node.keep_running("save the confirmation", keep_saving(node.clone()));
+}
+
+/// Returns the grace period of the last run, if it belongs to this state.
+fn load(node: &Node) -> Option<GracePeriod> {
     let bytes = fs::read(node.options.data_dir.join(FILE_NAME)).ok()?;
     let file: ConfirmedFile = checked_json::decode(&bytes)?;
     let (history, _) = node.installation().ok()?;
     let fits = file.incarnation == node.member()?.identity.incarnation
         && file.history == history
         && file.applied <= node.state.applied();
-    use crate::node::serving::shadow::{converted, moment};
-    let saved = crate::serving::GracePeriod::restore(converted(&file.allowance)?, moment());
-    if let Some(saved) = saved.filter(|_| fits) {
-        node.observe(crate::serving::Observation::SavedGracePeriod(saved));
-    }
-    Allowance::restore(file.allowance, Moment::now()).filter(|_| fits)
+    GracePeriod::restore(file.period, moment()).filter(|_| fits)
 }
 
 /// Unlike a write, this also works on a full disk.
@@ -53,24 +62,24 @@ pub(super) fn remove(node: &Node) {
 }
 
 /// The only writer, so that no late write can bring back an erased confirmation.
-pub(super) async fn keep_saving(node: Arc<Node>) {
+async fn keep_saving(node: Arc<Node>) {
     let (mut saved_at, mut synced_at) = (Instant::now(), Instant::now());
-    let (mut synced_index, mut had_allowance, mut has_failed) = (LogIndex::default(), None, false);
+    let (mut synced_index, mut had_period, mut has_failed) = (LogIndex::default(), None, false);
     while node.runs_after(TICK).await {
         // In this order, the index covers the confirmation.
-        let allowance = node.without_quorum.lock().allowance;
+        let period = node.serving().contact.grace_period;
         let applied = node.state.applied();
         let is_old = SAVE_INTERVAL <= saved_at.elapsed() + TICK;
-        let must_save = had_allowance != Some(allowance.is_some())
-            || (is_old && (allowance.is_some() || has_failed));
-        let is_unsynced = allowance.is_some() && applied != synced_index;
+        let must_save =
+            had_period != Some(period.is_some()) || (is_old && (period.is_some() || has_failed));
+        let is_unsynced = period.is_some() && applied != synced_index;
 
         if must_save {
-            (saved_at, had_allowance) = (Instant::now(), Some(allowance.is_some()));
+            (saved_at, had_period) = (Instant::now(), Some(period.is_some()));
             let saving = Arc::clone(&node);
             let result = spawn_blocking(move || {
                 // An outdated file would hide the time since then, or that the node was cut off.
-                save(&saving, allowance, applied).inspect_err(|_| remove(&saving))
+                save(&saving, period, applied).inspect_err(|_| remove(&saving))
             });
             let result = result.await.unwrap_or_else(|error| Err(io::Error::other(error)));
             if !has_failed && let Err(error) = &result {
@@ -86,19 +95,19 @@ pub(super) async fn keep_saving(node: Arc<Node>) {
     }
 }
 
-fn save(node: &Node, allowance: Option<Allowance>, applied: LogIndex) -> io::Result<()> {
+fn save(node: &Node, period: Option<GracePeriod>, applied: LogIndex) -> io::Result<()> {
     let path = node.options.data_dir.join(FILE_NAME);
-    let write = |text: &str| node.health.writes.watch(|| write_durably(&path, text.as_bytes()));
-    let Some(allowance) = allowance else { return write("") };
+    let write = |text: &str| node.writes.watch(|| write_durably(&path, text.as_bytes()));
+    let Some(period) = period else { return write("") };
     sync_state(node)?;
 
     let (history, _) = node.installation().map_err(io::Error::other)?;
     let incarnation = node.file.lock().incarnation.clone();
-    let allowance = allowance.save(Moment::now());
-    write(&checked_json::encode(&ConfirmedFile { incarnation, history, applied, allowance })?)?;
+    let period = period.save(moment());
+    write(&checked_json::encode(&ConfirmedFile { incarnation, history, applied, period })?)?;
 
     // The confirmation may have been erased during the write, by a node that exits before the next one.
-    if node.without_quorum.lock().allowance.is_none() {
+    if node.serving().contact.grace_period.is_none() {
         remove(node);
     }
     Ok(())
@@ -107,5 +116,5 @@ fn save(node: &Node, allowance: Option<Allowance>, applied: LogIndex) -> io::Res
 /// Without a leader, a restarted node does not know which entries of its log it may apply again.
 fn sync_state(node: &Node) -> io::Result<()> {
     let live = node.state.live();
-    node.health.writes.watch(|| live.raw().flush_wal(true)).map_err(io::Error::other)
+    node.writes.watch(|| live.raw().flush_wal(true)).map_err(io::Error::other)
 }

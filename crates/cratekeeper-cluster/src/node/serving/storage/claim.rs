@@ -1,0 +1,54 @@
+//! Reads the claim. A node without a leader also reads the quorum record, to tell an outage of the others from a partition.
+
+use std::time::Duration;
+
+use cratekeeper_base::with_causes;
+use tokio::time::{Instant, sleep};
+
+use crate::api::Claim;
+use crate::node::{JoinedNode, Node, checked_json};
+use crate::serving::{Observation, QuorumRecord};
+
+/// The interval between two reads can shrink at any time.
+const DUE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+pub(super) async fn keep_reading(node: &Node, member: &JoinedNode) {
+    loop {
+        if let Err(why) = read_once(node, member).await {
+            tracing::debug!(why, "cannot read the claim or the quorum record");
+        }
+        let ended = Instant::now();
+        while ended.elapsed() < node.serving().claim_interval(member.leads()) {
+            sleep(DUE_CHECK_INTERVAL).await;
+        }
+    }
+}
+
+async fn read_once(node: &Node, member: &JoinedNode) -> Result<(), String> {
+    let lineage = node.lineage().map_err(|error| with_causes(&error))?;
+    // A node without a history has nothing to lose.
+    if lineage.head.history.is_empty() {
+        return Ok(());
+    }
+
+    let (began, leads) = (Instant::now(), member.leads());
+    let name = node.quorum_record_name().filter(|_| node.serving().contact.is_leaderless());
+    let (claim, record) = tokio::join!(
+        node.read_storage(|| node.options.tarball_store.review_claim(lineage.clone(), leads)),
+        async { Some(read_quorum_record(node, name.as_deref()?).await) },
+    );
+    node.observe(Observation::Claim { began, claim: claim.as_ref().ok().copied() });
+
+    if let (Claim::Own, Some(record)) = (claim?, record) {
+        let (record, me) = (record?, member.identity.node);
+        let (sequence, applied) = (node.state.newest(), node.state.applied());
+        let has_passed = record.as_ref().is_some_and(|it| it.has_passed(me, sequence, applied));
+        node.observe(Observation::QuorumRecord { began, record, has_passed });
+    }
+    Ok(())
+}
+
+async fn read_quorum_record(node: &Node, name: &str) -> Result<Option<QuorumRecord>, String> {
+    let Some(bytes) = node.read_record(name).await? else { return Ok(None) };
+    checked_json::decode(&bytes).map(Some).ok_or_else(|| "the quorum record is corrupt".to_owned())
+}
