@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use cratekeeper_domain::{
     AccessCommand, Actor, ContentDigest, Event, ImageChange, ImageEvent, ImageManifest, ImageName,
-    ManifestType, ObjectId, Pattern, StreamId, Tag,
+    ManifestType, ObjectId, Pattern, RequestId, StreamId, Tag,
 };
+use cratekeeper_wire::{Append, decode_append, encode_append};
 use tokio::time::Instant;
 
 use crate::access_tests::{execute, sign_in};
 use crate::clock::now_ms;
 use crate::cluster_tests::{Place, administrator};
-use crate::store::State;
-use crate::store::test_events::store_events;
+use crate::store::{StagedWrites, State, append};
 use crate::{Cluster, Request};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -92,10 +92,21 @@ async fn a_push_is_decided_again_if_a_part_was_removed() {
 /// Stores an event behind the back of Raft, which would take much longer.
 fn store(state: &State, event: ImageEvent) {
     let (stream, event) = event.in_stream(&image("api"));
-    let events = vec![(stream.clone(), event)];
+    let encoded = encode_append(&Append {
+        read: Vec::new(),
+        events: vec![(stream.clone(), event)],
+        time_ms: now_ms(),
+        actor: Actor::default(),
+        request: RequestId::default(),
+        feature_level: 8,
+    });
+    let proposed = decode_append(encoded).expect("decodes");
+
     let _writing = state.writing.lock();
     let live = state.live();
-    store_events(&live, events, Actor::default(), now_ms(), 8);
+    let (mut staged, mut head) = (StagedWrites::new(&live), live.head().expect("reads"));
+    append(&mut staged, &mut head, proposed).expect("appends");
+    staged.write().expect("writes");
     state.wrote(&[stream].into()).expect("reads");
 }
 

@@ -49,7 +49,7 @@ use crate::raft::Raft;
 use crate::raft::log_store::LogStore;
 use crate::raft::proposals::Proposals;
 use crate::raft::state_machine::StateMachine;
-use crate::raft_types;
+use crate::raft_types::{self, RaftRows};
 use crate::read_lease::ReadLease;
 use crate::serving::Observation;
 use crate::snapshot::Snapshots;

@@ -9,6 +9,8 @@ mod log_crash_tests;
 mod log_damage_tests;
 mod log_ends;
 #[cfg(test)]
+mod log_memory_tests;
+#[cfg(test)]
 mod log_reuse_tests;
 pub(crate) mod log_rows;
 pub(crate) mod log_store;

@@ -7,6 +7,7 @@ use openraft::raft::{AppendEntriesRequest, VoteRequest};
 
 use crate::api::NodeRole;
 use crate::log_index::LogIndex;
+use crate::store::{Database, StorageError};
 
 /// What one log entry proposes: an encoded `Append` of the wire crate, kept as bytes so that no node re-encodes it.
 #[derive(Clone, PartialEq, Eq)]
@@ -78,9 +79,28 @@ pub(crate) type StoredMembership = openraft::type_config::alias::StoredMembershi
 pub(crate) type SnapshotMeta = openraft::type_config::alias::SnapshotMetaOf<TypeConfig>;
 
 /// The index of an entry, or 0 if there is none.
-impl From<Option<LogId>> for LogIndex {
-    fn from(id: Option<LogId>) -> LogIndex {
-        LogIndex(id.map_or(0, |id| id.index))
+pub(crate) fn index_of(id: Option<LogId>) -> LogIndex {
+    LogIndex(id.map_or(0, |id| id.index))
+}
+
+/// The rows that Raft keeps in a database of the state, in openraft's types.
+pub(crate) trait RaftRows {
+    fn applied(&self) -> Result<Option<LogId>, StorageError>;
+
+    fn membership(&self) -> Result<StoredMembership, StorageError>;
+}
+
+impl RaftRows for Database {
+    fn applied(&self) -> Result<Option<LogId>, StorageError> {
+        Ok(self.applied_id()?.as_ref().map(convert::log_id_from_pb))
+    }
+
+    fn membership(&self) -> Result<StoredMembership, StorageError> {
+        match self.stored_membership()? {
+            None => Ok(StoredMembership::default()),
+            Some(stored) => convert::stored_membership_from_pb(&stored)
+                .map_err(|error| StorageError::Damaged(error.to_string())),
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rocksdb::{DB, Options};
+use rocksdb::DB;
 
 /// Disks by the path of the Raft log on them. One process is one simulation, so there is one table.
 static DISKS: Mutex<BTreeMap<PathBuf, Disk>> = Mutex::new(BTreeMap::new());
@@ -30,12 +30,6 @@ pub struct Disk {
     pub synced_index: Option<u64>,
     /// Shortest and longest duration of an fsync.
     pub sync_takes: (Duration, Duration),
-}
-
-/// Turns off preallocation, which slows simulations down. RocksDB reserves tens of MiB for each log file. If files are in memory, that
-/// memory is used immediately.
-pub(crate) fn without_preallocation(mut options: Options) -> Options {
-    options.get_options_from_string("allow_fallocate=false").unwrap_or(options)
 }
 
 /// Returns a copy of the state of the disk at `log`. An unknown disk is fast and has synced nothing.

@@ -60,7 +60,7 @@ mod state;
 mod tag_order;
 mod tarball_entries;
 #[cfg(test)]
-pub(crate) mod test_events;
+mod test_events;
 mod upstream_files;
 pub(crate) mod usage;
 mod values;

@@ -58,8 +58,11 @@ pub(super) fn database_options(promised: bool) -> rocksdb::Options {
     options.set_keep_log_file_num(2);
     options.set_max_background_jobs(2);
     memory::share_memtable_limit(&mut options);
+    // Unit tests have many nodes in one process, and what one of them does must not make another one flush.
+    #[cfg(test)]
+    memory::MEMTABLES.set_buffer_size(1 << 40);
     #[cfg(feature = "simulation")]
-    let options = crate::simulated_disk::without_preallocation(options);
+    let options = memory::without_preallocation(options);
     options
 }
 

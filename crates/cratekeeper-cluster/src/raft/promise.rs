@@ -13,14 +13,14 @@ use cratekeeper_wire::pb::peer as pb;
 use super::frame::{decode_frame, encode_frame};
 use crate::log_index::LogIndex;
 use crate::raft_types::convert;
-use crate::raft_types::{LogId, Vote};
+use crate::raft_types::{LogId, Vote, index_of};
 use crate::store::write_durably;
 
 /// Returns the term of the vote and the index of the last entry that the log in `data_dir` has synced.
 pub(crate) fn promised(data_dir: &Path) -> io::Result<(u64, LogIndex)> {
     let DurabilityPromise { vote, last } =
         PromiseFile::open(&data_dir.join(PROMISE_FILE))?.promised;
-    Ok((vote.map_or(0, |vote| vote.leader_id.term), last.into()))
+    Ok((vote.map_or(0, |vote| vote.leader_id.term), index_of(last)))
 }
 
 /// Returns the last entry that the log in `data_dir` has synced, and whether that is certain. An unreadable slot may have been the newer one.

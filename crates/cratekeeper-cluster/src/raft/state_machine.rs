@@ -24,7 +24,7 @@ use crate::disk_space::bytes_below;
 use crate::log_index::LogIndex;
 use crate::raft_types::convert;
 use crate::raft_types::{
-    ApplyOutcome, Entry, LogId, Membership, SnapshotMeta, StoredMembership, TypeConfig,
+    ApplyOutcome, Entry, LogId, Membership, RaftRows, SnapshotMeta, StoredMembership, TypeConfig,
 };
 #[cfg(feature = "simulation")]
 use crate::simulated_disk::{DiskWork, wait_while_hung};

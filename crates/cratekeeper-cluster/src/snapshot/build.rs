@@ -18,7 +18,7 @@ use rocksdb::checkpoint::Checkpoint;
 use super::inventory::{Snapshots, UNFINISHED, meta_of};
 use super::manifest::{self, SnapshotDirectory};
 use crate::raft_types::convert;
-use crate::raft_types::{SnapshotMeta, TypeConfig};
+use crate::raft_types::{RaftRows, SnapshotMeta, TypeConfig};
 use crate::snapshot::Snapshot;
 use crate::store::{Database, Generation, StorageError, is_damage, sync_tree};
 

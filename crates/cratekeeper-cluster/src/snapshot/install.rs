@@ -13,7 +13,7 @@ use cratekeeper_faults::point;
 use super::build::is_outside_state;
 use super::inventory::{Snapshots, meta_of};
 use super::manifest::SnapshotDirectory;
-use crate::raft_types::SnapshotMeta;
+use crate::raft_types::{RaftRows, SnapshotMeta};
 use crate::store::{Database, State, StorageError};
 
 impl Snapshots {

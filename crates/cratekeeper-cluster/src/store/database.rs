@@ -18,8 +18,6 @@ use super::families::{
 };
 use super::memory;
 use super::values::{chain_of, decode, number};
-use crate::raft_types::convert;
-use crate::raft_types::{LogId, StoredMembership};
 
 /// Read-ahead for scans of many rows.
 const READ_AHEAD_BYTES: usize = 256 << 10;
@@ -87,7 +85,7 @@ impl Database {
         Database::open(path)
     }
 
-    /// Opens or creates a database. Everything recovered is flushed first, so that whatever `applied` returns is durable (openraft's
+    /// Opens or creates a database. Everything recovered is flushed first, so that whatever `applied_id` returns is durable (openraft's
     /// contract).
     pub(crate) fn open(path: &Path) -> Result<Database, StorageError> {
         Database::open_with(path, family_options)
@@ -334,18 +332,13 @@ impl Database {
         Ok(rows)
     }
 
-    pub(crate) fn applied(&self) -> Result<Option<LogId>, StorageError> {
-        Ok(self
-            .get_message::<peer::LogId>(Family::Meta, META_APPLIED)?
-            .map(|id| convert::log_id_from_pb(&id)))
+    /// Returns the ID of the newest applied log entry, as it is stored.
+    pub(crate) fn applied_id(&self) -> Result<Option<peer::LogId>, StorageError> {
+        self.get_message(Family::Meta, META_APPLIED)
     }
 
-    pub(crate) fn membership(&self) -> Result<StoredMembership, StorageError> {
-        match self.get_message::<peer::StoredMembership>(Family::Meta, META_MEMBERSHIP)? {
-            None => Ok(StoredMembership::default()),
-            Some(stored) => convert::stored_membership_from_pb(&stored)
-                .map_err(|error| StorageError::Damaged(error.to_string())),
-        }
+    pub(crate) fn stored_membership(&self) -> Result<Option<peer::StoredMembership>, StorageError> {
+        self.get_message(Family::Meta, META_MEMBERSHIP)
     }
 
     /// Returns 0 if the database is empty.
@@ -394,7 +387,7 @@ fn database_options() -> rocksdb::Options {
     options.set_max_background_jobs(2);
     memory::share_memtable_limit(&mut options);
     #[cfg(feature = "simulation")]
-    let options = crate::simulated_disk::without_preallocation(options);
+    let options = memory::without_preallocation(options);
     options
 }
 

@@ -4,12 +4,10 @@ use std::error::Error;
 use std::io;
 use std::sync::{Arc, OnceLock};
 
+use cratekeeper_base::with_causes;
 use cratekeeper_domain::NEWEST_LEVEL;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-
-use crate::RELEASE;
-use cratekeeper_base::with_causes;
 
 /// Errors of the storage below the state: RocksDB failed, or bytes are invalid. A missing row is not an error.
 #[derive(Debug, thiserror::Error)]
@@ -36,8 +34,9 @@ impl From<StorageError> for io::Error {
 
 /// The error that an older release reports when it meets a newer history.
 pub(crate) fn too_new(level: u32) -> String {
+    let release = env!("CARGO_PKG_VERSION");
     format!(
-        "the cluster is at feature level {level}, and release {RELEASE} knows levels up to {NEWEST_LEVEL}: \
+        "the cluster is at feature level {level}, and release {release} knows levels up to {NEWEST_LEVEL}: \
          the level never goes back, so start this node with the release that the others run"
     )
 }

@@ -11,8 +11,8 @@ const TABLE_FORMAT: i32 = 7;
 static BLOCK_CACHE: LazyLock<Cache> =
     LazyLock::new(|| Cache::new_lru_cache(Budget::current().block_cache_bytes));
 
-static MEMTABLES: LazyLock<WriteBufferManager> = LazyLock::new(|| {
-    // Simulations and unit tests have many nodes in one process, and what one of them does must not make another one flush.
+pub(crate) static MEMTABLES: LazyLock<WriteBufferManager> = LazyLock::new(|| {
+    // Simulations and unit tests have many databases in one process, and what one of them does must not make another one flush.
     let bytes = if cfg!(any(test, feature = "simulation")) {
         1 << 40
     } else {
@@ -35,36 +35,9 @@ pub(crate) fn table_options() -> BlockBasedOptions {
     table
 }
 
-#[cfg(test)]
-mod tests {
-    use rocksdb::{DB, properties};
-
-    use super::*;
-    use crate::raft::log_rows;
-    use crate::raft::log_store::LogStore;
-    use crate::store::{Database, Family};
-
-    const MIB: usize = 1 << 20;
-
-    /// Writes one MiB to each family.
-    fn fill(db: &DB, families: &[&str]) {
-        for name in families {
-            let family = db.cf_handle(name).expect("the family exists");
-            let capacity = db.property_int_value_cf(family, properties::BLOCK_CACHE_CAPACITY);
-            assert_eq!(capacity, Ok(Some(Budget::current().block_cache_bytes as u64)), "{name}");
-            db.put_cf(family, b"key", vec![7; MIB]).expect("writes");
-        }
-    }
-
-    #[test]
-    fn the_log_and_the_state_share_one_cache_and_one_memtable_limit() {
-        let directory = tempfile::tempdir().expect("a directory");
-        let log = LogStore::open(&directory.path().join("raftlog")).expect("opens");
-        let log = log.database().upgrade().expect("the log is open");
-        let state = Database::open(&directory.path().join("state")).expect("opens");
-        fill(&log, &log_rows::FAMILIES);
-        fill(state.raw(), &Family::ALL.map(Family::name));
-        let written = (log_rows::FAMILIES.len() + Family::ALL.len()) * MIB;
-        assert!(written <= MEMTABLES.get_usage());
-    }
+/// Turns off preallocation, which slows simulations down. RocksDB reserves tens of MiB for each log file. If files are in memory, that
+/// memory is used immediately.
+#[cfg(feature = "simulation")]
+pub(crate) fn without_preallocation(mut options: Options) -> Options {
+    options.get_options_from_string("allow_fallocate=false").unwrap_or(options)
 }

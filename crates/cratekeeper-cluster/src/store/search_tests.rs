@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::{
-    Actor, CanonicalName, Checksum, CrateEvent, CrateName, DependencyKind, Event, Owner,
-    OwnershipEvent, SearchOrder, SearchQuery, StreamId, Version, VersionFacts,
+    Actor, CanonicalName, Checksum, CrateEvent, CrateName, Dependency, DependencyKind, Event,
+    Owner, OwnershipEvent, SearchOrder, SearchQuery, StreamId, Version, VersionFacts,
 };
 use proptest::prelude::*;
 
@@ -15,7 +15,6 @@ use super::search_rows::{SearchRow, catch_up, catch_up_by};
 use super::search_texts::Texts;
 use super::test_events::store_events;
 use super::{StagedWrites, State};
-use crate::restore_tests::{dependency, facts_of};
 
 const VERSIONS: [&str; 5] = ["0.9.0", "1.0.0-rc.1", "1.0.0", "1.10.0", "2.0.0-beta"];
 const OWNERS: [&str; 5] = ["alice", "team:platform", "bob", "team:ops", "carol"];
@@ -55,12 +54,11 @@ fn created(name: &str) -> CrateEvent {
 fn published(name: &str, text: &str, needs: &[(&str, DependencyKind)]) -> CrateEvent {
     let needs = needs.iter();
     let facts = VersionFacts {
-        version: version(text),
-        dependencies: needs.map(|(name, kind)| dependency(name, *kind)).collect(),
+        dependencies: needs.map(|(name, kind)| Dependency::new(name, "^1", *kind)).collect(),
         description: Some(format!("Made for {text}")),
         keywords: vec!["Anvils".to_owned(), text.to_owned()],
         categories: vec!["Physics::Gravity".to_owned()],
-        ..facts_of(CrateName::parse(name).expect("a name"))
+        ..VersionFacts::new(CrateName::parse(name).expect("a name"), version(text))
     };
     CrateEvent::VersionPublished {
         facts: Box::new(facts),

@@ -431,5 +431,6 @@ impl State {
 }
 
 fn progress_of(generation: &Generation) -> Result<Progress, StorageError> {
-    Ok(Progress { applied: generation.applied()?.into(), sequence: generation.head()?.sequence })
+    let applied = LogIndex(generation.applied_id()?.map_or(0, |id| id.index));
+    Ok(Progress { applied, sequence: generation.head()?.sequence })
 }

@@ -14,7 +14,6 @@ use super::folded::{head, sequence_at};
 use super::history::event;
 use super::search_rows::SearchRow;
 use super::values::stored;
-use crate::api::ReadError;
 
 /// Maximum number of events that one call reads. An image can have thousands of layers between two tags.
 const READ_MAX: usize = 10_000;
@@ -24,12 +23,12 @@ const RECENT_MAX: usize = 2_000;
 
 /// Returns the last changes of versions in the whole history, except those of images, newest first. `None` if other events are in the way. Only the
 /// code of a format knows which uploads are news.
-pub(crate) fn recent(
+pub(crate) fn recent<E: From<StorageError>>(
     database: &Database,
     limit: usize,
     is_visible: impl Fn(&PackageId) -> Result<bool, StorageError>,
-    is_news: impl Fn(&RecordedEvent) -> Result<bool, ReadError>,
-) -> Result<Option<Vec<RecordedEvent>>, ReadError> {
+    is_news: impl Fn(&RecordedEvent) -> Result<bool, E>,
+) -> Result<Option<Vec<RecordedEvent>>, E> {
     let newest = database.head()?.sequence;
     let mut changes = Vec::new();
     for (sequence, read) in (1..=newest).rev().zip(0..) {
@@ -54,12 +53,12 @@ pub(crate) fn recent(
 }
 
 /// Returns the last changes of versions in these streams, newest first. See [`recent`].
-pub(crate) fn newest(
+pub(crate) fn newest<E: From<StorageError>>(
     database: &Database,
     streams: &[StreamId],
     limit: usize,
-    is_news: impl Fn(&RecordedEvent) -> Result<bool, ReadError>,
-) -> Result<Vec<RecordedEvent>, ReadError> {
+    is_news: impl Fn(&RecordedEvent) -> Result<bool, E>,
+) -> Result<Vec<RecordedEvent>, E> {
     // The last event of each stream that was not read yet: sequence, position and stream.
     let mut unread = BinaryHeap::with_capacity(streams.len());
     for stream in streams {

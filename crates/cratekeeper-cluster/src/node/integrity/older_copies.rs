@@ -13,7 +13,6 @@ use tokio::time::{Instant, sleep};
 use crate::api::Failure;
 use crate::condition::Fault;
 use crate::identity::Identity;
-use crate::log_index::LogIndex;
 use crate::node::integrity::corruption::while_starting;
 use crate::node::integrity::progress::{
     Progress, RecordAction, history_checksum, in_use, older_copy,
@@ -21,6 +20,7 @@ use crate::node::integrity::progress::{
 use crate::node::{JoinedNode, Node};
 use crate::raft::promised;
 use crate::serving::{Observation, Probe};
+use crate::raft_types::index_of;
 use crate::store::write_durably;
 use cratekeeper_base::with_causes;
 
@@ -58,7 +58,7 @@ impl Node {
             Progress {
                 starts,
                 term: log.term(),
-                index: log.last().into(),
+                index: index_of(log.last()),
                 ..Progress::new(identity.node)
             }
         };
@@ -236,7 +236,7 @@ impl Node {
         Ok(Progress {
             starts,
             term,
-            index: LogIndex::from(applied).min(synced),
+            index: index_of(applied).min(synced),
             began: recorder.start.index,
             run: recorder.run,
             disowned: recorder.disowned,

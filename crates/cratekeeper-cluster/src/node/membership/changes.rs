@@ -16,7 +16,7 @@ use crate::api::{MembershipError, NodeRole};
 use crate::log_index::LogIndex;
 use crate::node::{JoinedNode, Node};
 use crate::peer::{CallError, Change};
-use crate::raft_types;
+use crate::raft_types::{self, index_of};
 
 /// A learner becomes a voter when its log lacks at most this many entries.
 const PROMOTION_LAG_ENTRIES_MAX: u64 = 200;
@@ -55,7 +55,7 @@ impl JoinedNode {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let replication = metrics.replication.iter().flatten();
-        replication.map(|(node, matched)| (*node, LogIndex::from(*matched))).collect()
+        replication.map(|(node, matched)| (*node, index_of(*matched))).collect()
     }
 
     /// Called on the leader. True if the node is connected and its log is almost complete.

@@ -7,10 +7,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::storage::within;
-use crate::log_index::LogIndex;
 use crate::node::gauges::age;
 use crate::node::{JoinedNode, Node, checked_json};
 use crate::serving::QuorumRecord;
+use crate::raft_types::index_of;
 
 const TICK: Duration = Duration::from_millis(250);
 const WRITE_INTERVAL: Duration = Duration::from_secs(2);
@@ -64,7 +64,7 @@ fn current_record(node: &Node, member: &JoinedNode, counter: u64) -> QuorumRecor
         term: metrics.current_term,
         counter,
         sequence: node.state.newest(),
-        membership: LogIndex::from(*metrics.committed_membership_config.log_id()),
+        membership: index_of(*metrics.committed_membership_config.log_id()),
         present: answering.map(|(id, _)| id).chain([member.identity.node]).collect(),
     }
 }

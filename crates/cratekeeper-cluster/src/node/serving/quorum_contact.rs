@@ -15,6 +15,7 @@ use crate::node::leadership::leader::Search;
 use crate::node::write::visible::LEADER_APPLY_TIMEOUT;
 use crate::node::{JoinedNode, Node};
 use crate::peer::{Confirmation, NoQuorum};
+use crate::raft_types::index_of;
 use crate::read_lease;
 use crate::serving::Observation;
 
@@ -224,7 +225,7 @@ impl Node {
 
     /// True if this node has applied everything that it knows to be in the log of a quorum.
     fn has_applied_known_commits(&self, member: &JoinedNode) -> bool {
-        let committed = LogIndex::from(member.raft.metrics().borrow_watched().cluster_committed);
+        let committed = index_of(member.raft.metrics().borrow_watched().cluster_committed);
         committed.max(self.host.lease.highest_read_index()) <= self.state.applied()
     }
 

@@ -12,6 +12,7 @@ use crate::node::gauges::age;
 use crate::node::serving::give_way::PEER_TIMEOUT;
 use crate::node::{JoinedNode, Node};
 use crate::serving::{Observation, Probe};
+use crate::raft_types::index_of;
 
 const ECHO_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -76,7 +77,7 @@ impl JoinedNode {
     fn quorum_accepts_entries(&self, since: Option<Instant>) -> bool {
         let metrics = self.metrics();
         let (purged, heartbeats) =
-            (LogIndex::from(metrics.purged), metrics.heartbeat.unwrap_or_default());
+            (index_of(metrics.purged), metrics.heartbeat.unwrap_or_default());
         let accepts = |node: u64| {
             let answered = heartbeats.get(&node).copied().flatten();
             let report = self

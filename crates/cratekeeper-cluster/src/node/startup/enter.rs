@@ -11,6 +11,7 @@ use crate::identity::Identity;
 use crate::node::Node;
 use crate::node::serving::storage;
 use crate::serving::Observation;
+use crate::raft_types::RaftRows;
 use cratekeeper_base::with_causes;
 
 const STORE_RETRY_INTERVAL: Duration = Duration::from_secs(1);

@@ -17,6 +17,7 @@ use crate::identity::Identity;
 use crate::node::Node;
 use crate::node::startup::lookup::HELLO_TIMEOUT;
 use crate::peer::NO_CHECKSUM;
+use crate::raft_types::RaftRows;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 

@@ -27,6 +27,7 @@ use crate::node::{Node, storage};
 use crate::node_file::NodeFile;
 use crate::peer::{self, AppliedReport, BoundPeer, Dialer, PeerCertificates, PeerHost};
 use crate::raft::log_store::LogStore;
+use crate::raft_types::RaftRows;
 use crate::read_lease::{LeaseTimeouts, ReadLease};
 use crate::store::{STATE_FORMAT, State};
 
