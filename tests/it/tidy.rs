@@ -16,7 +16,7 @@ use cargo_metadata::{DependencyKind, MetadataCommand};
 use cratekeeper_tests::workspace;
 
 /// Who may depend on whom, without the prefix `cratekeeper-`. The tests may use anything.
-const MAY_USE: [(&str, &str); 20] = [
+const MAY_USE: [(&str, &str); 21] = [
     ("faults", ""),
     ("domain", ""),
     ("base", "domain faults"),
@@ -27,7 +27,9 @@ const MAY_USE: [(&str, &str); 20] = [
     ("pages", "api domain formats"),
     ("store", "base domain faults"),
     ("upstream", "base domain faults"),
-    ("cluster", "base domain faults wire"),
+    ("state", "base domain faults wire"),
+    // No other crate may use the state, because only the cluster knows whether it is current.
+    ("cluster", "base domain faults state wire"),
     ("client", "api base domain faults formats wire upstream"),
     ("downloads", "base cluster domain faults store"),
     ("mirror", "api base cluster domain downloads faults formats store upstream wire"),
@@ -59,10 +61,10 @@ const OUTSIDE: [&str; 2] = ["cratekeeper-bench", "cratekeeper-tests"];
 const ONLY_IN: [(&str, &[&str]); 17] = [
     ("fail", &["cratekeeper-faults"]),
     ("openraft", &["cratekeeper-cluster"]),
-    ("rocksdb", &["cratekeeper-cluster"]),
+    ("rocksdb", &["cratekeeper-state", "cratekeeper-cluster"]),
     // The generated client and server are part of what is said between nodes.
     ("tonic", &["cratekeeper-wire", "cratekeeper-cluster"]),
-    ("prost", &["cratekeeper-wire", "cratekeeper-cluster"]),
+    ("prost", &["cratekeeper-wire", "cratekeeper-state", "cratekeeper-cluster"]),
     ("aws-sdk-s3", &["cratekeeper-store"]),
     ("aws-config", &["cratekeeper-store"]),
     // The command line calls the API of our own registry. All requests to other registries come from `cratekeeper-upstream`, and those to
@@ -162,12 +164,11 @@ const CLUSTER_LAYERS: Layers = Layers {
         "node_file raft",
         "snapshot",
         "delays raft_types serving",
-        "store",
         "api fitness net",
         "condition",
         "disk_condition read_lease",
         "certificates clock cookie_key disk_space identity",
-        "log_index running_time simulated_calls simulated_disk",
+        "running_time simulated_calls simulated_disk",
     ],
     upward: &[],
 };

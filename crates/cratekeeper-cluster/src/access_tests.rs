@@ -7,12 +7,12 @@ use cratekeeper_domain::{
     DependencyKind, IdentityHash, Pattern, Publish, Role, SearchQuery, SessionCommand, SessionId,
     SignIn, TokenHash, Version, VersionFacts, Visibility,
 };
+use cratekeeper_state::Database;
 use tokio::time::Instant;
 
 use crate::clock::now_ms;
 use crate::cluster_tests::{Place, administrator, login, until};
 use crate::restore_tests::{dependency, facts_of};
-use crate::store::Database;
 use crate::{Cluster, ExecuteError, Request, rebuild};
 
 const TIMEOUT: Duration = Duration::from_secs(30);

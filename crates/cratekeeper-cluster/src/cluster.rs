@@ -34,7 +34,6 @@ use crate::api::{
 };
 use crate::node::gauges::Gauges;
 use crate::node::{Node, storage};
-use crate::store;
 
 /// One node of a cluster. Cheap to clone.
 ///
@@ -185,6 +184,6 @@ pub fn rebuild(
             data_dir.display()
         )));
     }
-    store::rebuild(&data_dir.join("state"), replace, progress)
+    cratekeeper_state::rebuild(&data_dir.join("state"), replace, progress)
         .map_err(|error| storage("rebuild the projections", error))
 }

@@ -14,6 +14,7 @@ use cratekeeper_domain::{
     Requirement, Role, SearchQuery, Settings, TokenHash, TokenId, UpstreamCommand, UpstreamCrateId,
     UsedVersion, Version, Visibility, parse_upstream_file,
 };
+use cratekeeper_state::{Database, Family, StagedWrites};
 use cratekeeper_wire::pb::state::TokenRow;
 use futures::future::BoxFuture;
 use prost::Message;
@@ -21,7 +22,6 @@ use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
-use crate::store::{Database, Family, StagedWrites};
 use crate::{
     CheckFuture, Claim, Cluster, ExecuteError, Lineage, MembershipError, NodeOptions, PeerTls,
     RaftOptions, ReadError, RecordFuture, Request, Start, StartError, StoreOwner, StoreOwnership,

@@ -6,13 +6,13 @@ use cratekeeper_domain::{
     AccessCommand, Actor, ContentDigest, Event, ImageChange, ImageEvent, ImageManifest, ImageName,
     ManifestType, ObjectId, Pattern, RequestId, StreamId, Tag,
 };
+use cratekeeper_state::{StagedWrites, State, append};
 use cratekeeper_wire::{Append, decode_append, encode_append};
 use tokio::time::Instant;
 
 use crate::access_tests::{execute, sign_in};
 use crate::clock::now_ms;
 use crate::cluster_tests::{Place, administrator};
-use crate::store::{StagedWrites, State, append};
 use crate::{Cluster, Request};
 
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -24,7 +24,6 @@ mod identity;
 #[cfg(test)]
 mod image_tests;
 mod leader_task;
-mod log_index;
 mod net;
 mod node;
 mod node_file;
@@ -45,13 +44,13 @@ mod simulated_disk;
 #[cfg(feature = "simulation")]
 pub mod simulation;
 mod snapshot;
-mod store;
 #[cfg(test)]
 mod version_log_tests;
 
 pub use api::*;
 pub use cluster::{Cluster, rebuild};
 pub use condition::{Diagnosis, Fault};
+pub use cratekeeper_state::{Replay, ReplayError};
 pub use disk_condition::DiskCondition;
 pub use leader_task::{LeaderTask, LeaderTurn, Timer};
 pub use node::integrity::offline::{EntryId, StoppedNode, VolumeReport};
@@ -61,7 +60,6 @@ pub use node::startup::restore::{has_node, restore, was_interrupted};
 pub use node::startup::volume::needs_another_volume;
 pub use peer::check_peer_certificate;
 pub use serving::{Admission, BuildOutlook, Reason, RequestKind};
-pub use store::{Replay, ReplayError};
 
 /// Release of this node, as reported to other nodes.
 pub const RELEASE: &str = env!("CARGO_PKG_VERSION");

@@ -17,6 +17,8 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use cratekeeper_faults::point;
+use cratekeeper_state::clock::millis;
+use cratekeeper_state::{LogIndex, ReadFailures, State, background_error};
 use openraft::async_runtime::WatchReceiver;
 use openraft::{Config, SnapshotPolicy};
 use parking_lot::Mutex;
@@ -28,12 +30,10 @@ use tokio_util::sync::CancellationToken;
 use crate::api::{
     DownloadersReader, DownloadsReader, Failure, NodeOptions, RaftOptions, StartError,
 };
-use crate::clock::millis;
 use crate::cookie_key::CookieKey;
 use crate::disk_condition::{DiskCondition, PendingWrites};
 use crate::disk_space::Room;
 use crate::identity::Identity;
-use crate::log_index::LogIndex;
 use crate::node::integrity::corruption;
 use crate::node::integrity::corruption::{corruption_message, while_starting};
 use crate::node::leadership::attended_log::AttendedLog;
@@ -53,8 +53,6 @@ use crate::raft_types::{self, RaftRows};
 use crate::read_lease::ReadLease;
 use crate::serving::Observation;
 use crate::snapshot::Snapshots;
-use crate::store::ReadFailures;
-use crate::store::{State, background_error};
 use cratekeeper_base::with_causes;
 
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);

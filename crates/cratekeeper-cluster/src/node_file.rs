@@ -5,10 +5,10 @@ use std::io;
 use std::path::Path;
 
 use cratekeeper_faults::point;
+use cratekeeper_state::write_durably;
 use serde::{Deserialize, Serialize};
 
 use crate::identity::Identity;
-use crate::store::write_durably;
 
 const FILE_NAME: &str = "NODE";
 const FORMAT: u32 = 1;

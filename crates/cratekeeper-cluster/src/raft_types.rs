@@ -3,11 +3,10 @@
 pub(crate) mod convert;
 
 use bytes::Bytes;
+use cratekeeper_state::{Database, LogIndex, StorageError};
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 
 use crate::api::NodeRole;
-use crate::log_index::LogIndex;
-use crate::store::{Database, StorageError};
 
 /// What one log entry proposes: an encoded `Append` of the wire crate, kept as bytes so that no node re-encodes it.
 #[derive(Clone, PartialEq, Eq)]

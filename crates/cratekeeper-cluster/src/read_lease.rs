@@ -30,11 +30,11 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use cratekeeper_state::LogIndex;
+use cratekeeper_state::clock::millis;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::clock::millis;
-use crate::log_index::LogIndex;
 use crate::running_time::timeout_while_running;
 
 pub(crate) const TICK: Duration = Duration::from_millis(50);

@@ -1,10 +1,10 @@
 //! Tests of the version log, with a real node.
 
 use cratekeeper_domain::{CanonicalName, Version};
+use cratekeeper_state::Database;
 
 use crate::access_tests::publish;
 use crate::cluster_tests::{Place, administrator, until};
-use crate::store::Database;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_reads_the_version_log_after_its_start() {

@@ -7,10 +7,10 @@ use cratekeeper_domain::{
     Access, CanonicalName, IdentityHash, Login, Owner, PackageId, Session, SessionId, StreamId,
     StreamState, TokenHash, Visibility,
 };
+use cratekeeper_state::{administrators, queries};
 
 use super::Cluster;
 use crate::api::{PresentedCredential, ReadError};
-use crate::store::{administrators, queries};
 
 impl Cluster {
     /// Returns teams, trusted pipelines and reading limits, as applied on this node. They are always in memory.

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{Account, Login, TokenHash, TokenId};
+use cratekeeper_state::queries;
 
 use super::Cluster;
 use crate::api::{PresentedCredential, ReadError};
-use crate::store::queries;
 
 impl Cluster {
     /// Finds the token or session with this hash, and its account. Also finds revoked and expired tokens, and sessions that have ended.

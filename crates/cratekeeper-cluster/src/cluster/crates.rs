@@ -5,12 +5,12 @@ use std::sync::Arc;
 use cratekeeper_domain::{
     CanonicalName, CrateName, StoredDocs, StreamId, Version, VersionFacts, Visibility,
 };
+use cratekeeper_state::queries;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
 use super::Cluster;
 use crate::api::{CrateSummary, IndexFile, ReadError, TarballEntry, VersionSummary};
-use crate::store::{self, queries};
 
 impl Cluster {
     /// Returns the index file of the crate with the lower-case name `lower_name`. `known_position` is the position in the client's
@@ -37,7 +37,7 @@ impl Cluster {
     pub fn past_index_file(&self, lower_name: &str, time_ms: u64) -> Result<Vec<u8>, ReadError> {
         self.must_have_caught_up()?;
         let live = self.node.state().live();
-        Ok(store::past_index_file(&live, lower_name, time_ms)?)
+        Ok(cratekeeper_state::past_index_file(&live, lower_name, time_ms)?)
     }
 
     pub fn has_crate(&self, name: &CanonicalName) -> Result<bool, ReadError> {

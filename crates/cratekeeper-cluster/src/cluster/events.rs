@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 use cratekeeper_domain::{RecordedEvent, StreamId};
+use cratekeeper_state::{history, queries};
 use tokio::sync::watch;
 
 use super::Cluster;
 use crate::api::{HistoryHead, ReadError};
-use crate::store::{self, history, queries};
 
 /// Size of the records that [`Cluster::events_in`] holds in memory, unless a single one is larger.
 const EVENT_BATCH_BYTES: usize = 256 << 10;
@@ -59,7 +59,7 @@ impl Cluster {
 
     /// The chain hash at a sequence, if the history here reaches it.
     pub fn chain_hash_at(&self, sequence: u64) -> Result<Option<[u8; 32]>, ReadError> {
-        Ok(store::chain_hash_at(&self.node.state().live(), sequence)?)
+        Ok(cratekeeper_state::chain_hash_at(&self.node.state().live(), sequence)?)
     }
 
     /// Hex chain hash at a sequence, if the history here reaches it.

@@ -5,10 +5,10 @@ use cratekeeper_domain::{
     ContentDigest, ImageName, ManifestBlock, PackageId, StoredBlob, StoredManifest, StoredTag, Tag,
     Visibility,
 };
+use cratekeeper_state::{image_blocks, image_queries};
 
 use super::Cluster;
 use crate::api::ReadError;
-use crate::store::{image_blocks, image_queries};
 
 impl Cluster {
     pub fn image_tag(&self, image: &ImageName, tag: &Tag) -> Result<Option<StoredTag>, ReadError> {

@@ -6,12 +6,12 @@ use cratekeeper_domain::{
     Policy, PublicAdvisories, StreamId, StreamState, UpstreamCrate, UpstreamCrateId, UpstreamName,
     UpstreamVersion,
 };
+use cratekeeper_state::queries;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
 use super::Cluster;
 use crate::api::{FirstUse, ReadError, UpstreamFile};
-use crate::store::queries;
 
 impl Cluster {
     /// Returns the index file of a mirrored crate, or `None` if it was never recorded. `known_position` is the position in the client's

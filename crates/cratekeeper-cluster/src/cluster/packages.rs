@@ -9,10 +9,10 @@ use cratekeeper_domain::{
     Account, Format, Mark, ObjectId, Owner, Package, PackageId, PackagePart, PackageVersion,
     StreamState, Visibility,
 };
+use cratekeeper_state::{crate_as_package, named_objects, package_search};
 
 use super::Cluster;
 use crate::api::{NewestVersion, ReadError};
-use crate::store::{crate_as_package, named_objects, package_search};
 
 impl Cluster {
     /// Returns a package of any format, which takes as long as it has files. A crate has one file for each version.

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{PublicFile, PublicId, PublicPackage, StreamId, StreamState};
+use cratekeeper_state::public_queries;
 
 use super::Cluster;
 use crate::api::{ReadError, RecordedPublicPackage};
-use crate::store::public_queries;
 
 impl Cluster {
     /// Returns everything that is recorded about a package, which can be nothing. Reads a row for each file.

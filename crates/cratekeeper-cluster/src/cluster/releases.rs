@@ -3,10 +3,10 @@
 use std::ops::ControlFlow;
 
 use cratekeeper_domain::Release;
+use cratekeeper_state::projects;
 
 use super::Cluster;
 use crate::api::ReadError;
-use crate::store::projects;
 
 impl Cluster {
     /// Visits the releases since a time, the newest first, including hidden and removed ones. `name_project` gets the URL of an issuer and the

@@ -7,10 +7,10 @@ use cratekeeper_domain::{
     ContentDigest, ImageInventory, ImageName, Login, Package, PackageId, ReleaseMarks,
     RetiredManifest, Storage, Tag,
 };
+use cratekeeper_state::{image_queries, inventories, release_marks, retired_manifests};
 
 use super::Cluster;
 use crate::api::ReadError;
-use crate::store::{image_queries, inventories, release_marks, retired_manifests};
 
 impl Cluster {
     /// Returns the retention rules, their last run and the warnings about quotas, as applied on this node. They are always in memory.

@@ -7,10 +7,10 @@ use cratekeeper_domain::{
     Audit, Checksum, Ecosystem, Format, PackageId, ReleaseSboms, ReportedFindings, StreamId,
     StreamState, Visibility,
 };
+use cratekeeper_state::sbom_rows;
 
 use super::Cluster;
 use crate::api::ReadError;
-use crate::store::sbom_rows;
 
 impl Cluster {
     /// Returns the lists of a version as it was published, or of the manifest with this digest.

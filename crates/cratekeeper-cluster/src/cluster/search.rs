@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{CanonicalName, SearchQuery, Visibility};
+use cratekeeper_state::{Generation, search};
 
 use super::Cluster;
 use super::access::limited;
 use crate::api::{Dependent, FoundCrates, ReadError};
-use crate::store::{Generation, search};
 
 impl Cluster {
     /// Returns the database for a query that reads the rows of search. `None` while this node still prepares them.

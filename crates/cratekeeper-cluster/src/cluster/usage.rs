@@ -1,10 +1,10 @@
 //! Queries about the space in the store. They ignore reading limits, and those for all packages block for a moment.
 
 use cratekeeper_domain::{Checksum, PackageId, UpstreamName};
+use cratekeeper_state::usage::queries;
 
 use super::Cluster;
 use crate::api::{MirrorUsage, MirroredTarball, PackageUsage, ReadError, StoreUsage};
-use crate::store::usage::queries;
 
 impl Cluster {
     /// Returns false while this node still adds missing rows, which it does once after an upgrade. The other queries then describe the past.

@@ -1,10 +1,10 @@
 //! Queries about the last changes of versions.
 
 use cratekeeper_domain::{Owner, PackageId, RecordedEvent, StreamId, Visibility};
+use cratekeeper_state::version_changes;
 
 use super::Cluster;
 use crate::api::ReadError;
-use crate::store::version_changes;
 
 impl Cluster {
     /// Returns the last changes of versions that the client can see, except those of images, newest first. `None` if they are not at the end of the

@@ -1,11 +1,11 @@
 //! Entries of the version log, and proofs that it has them.
 
 use cratekeeper_domain::{CanonicalName, Version, Visibility};
+use cratekeeper_state::{log_entry, queries};
 use cratekeeper_wire::LogEntry;
 
 use super::Cluster;
 use crate::api::{ProvenVersions, ReadError, SeenLog};
-use crate::store::{log_entry, queries};
 
 impl Cluster {
     /// Returns the entry of a version in the version log. Takes a few reads, and never waits for the log. Check before whether the client can

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
+use cratekeeper_state::{Family, search};
 use openraft::Instant as _;
 use openraft::type_config::alias::SerdeInstantOf;
 use rocksdb::properties as property;
@@ -16,7 +17,6 @@ use crate::disk_condition::DiskCondition;
 use crate::disk_space::bytes_below;
 use crate::node::{JoinedNode, Node};
 use crate::raft_types::TypeConfig;
-use crate::store::{Family, search};
 
 /// Measurements at one moment. Parts that cannot be read are left out.
 #[derive(Debug, Clone, PartialEq, Default)]

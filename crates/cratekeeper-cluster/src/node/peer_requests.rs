@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_domain::{Actor, PackageId};
+use cratekeeper_state::State;
 use cratekeeper_wire::pb::peer as pb;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -19,7 +20,6 @@ use crate::peer::{
     PeerRequests, ReadIndex,
 };
 use crate::raft_types::LogId;
-use crate::store::State;
 
 /// A node as the peer service sees it. The reference is weak, because the node owns the service and not the reverse.
 struct ServedNode {

@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use cratekeeper_state::LogIndex;
 use cratekeeper_wire::pb::peer as pb;
 use cratekeeper_wire::pb::peer::peer_client::PeerClient;
 use futures::{FutureExt, Stream, StreamExt};
@@ -23,7 +24,6 @@ use super::identity::{Stamp, stamped};
 use super::peers::Connection;
 use super::reports::About;
 use crate::disk_condition::DISK_WAIT_MAX;
-use crate::log_index::LogIndex;
 use crate::raft_types::TypeConfig;
 
 /// Maximum size of a message, unless a single entry is larger.

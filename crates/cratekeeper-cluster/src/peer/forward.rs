@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_domain::Actor;
+use cratekeeper_state::LogIndex;
 use cratekeeper_wire::pb::peer as pb;
 use cratekeeper_wire::{decode_rejection, encode_actor};
 use tokio::time::Instant;
@@ -21,7 +22,6 @@ use super::host::{CallError, Change, Confirmation, LeaderSighting, NoQuorum, Rea
 use super::identity::stamped;
 use super::trace;
 use crate::cookie_key::CookieKey;
-use crate::log_index::LogIndex;
 use crate::raft_types::Member;
 use crate::raft_types::convert::member_from_pb;
 use crate::{ClusterStatus, CommandOutcome, ExecuteError, MembershipError, Request};

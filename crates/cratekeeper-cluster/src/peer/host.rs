@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_domain::{Actor, PackageId};
+use cratekeeper_state::{LogIndex, Progress};
 use cratekeeper_wire::pb::peer as pb;
 use futures::future::BoxFuture;
 use openraft::EntryPayload;
@@ -21,12 +22,10 @@ use crate::cookie_key::CookieKey;
 use crate::delays::Delays;
 use crate::disk_space::Room;
 use crate::identity::Identity;
-use crate::log_index::LogIndex;
 use crate::node_file::NodeFile;
 use crate::raft::Raft;
 use crate::raft_types::{Entry, LogId, Member, Vote};
 use crate::read_lease::ReadLease;
-use crate::store::Progress;
 use crate::{ClusterStatus, CommandOutcome, ExecuteError, LastDownloads, MembershipError, Request};
 
 /// The answer of this node itself. A node never forwards a request that was forwarded to it.

@@ -8,13 +8,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_state::LogIndex;
+use cratekeeper_state::clock::QuorumClock;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
 use super::reports::{About, AppliedReport, PeerReport};
-use crate::clock::{Clocks, QuorumClock};
-use crate::log_index::LogIndex;
+use crate::clock::Clocks;
 use crate::read_lease::LeaseTimeouts;
 
 /// A holder that has not applied a write after this time is late, and its lease is no longer renewed.

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use cratekeeper_state::LogIndex;
 use futures::FutureExt;
 use futures::future::{join_all, ready};
 use tokio::time::{Instant, sleep};
 
 use super::peers::Peers;
 use super::reports::{About, AppliedReport};
-use crate::log_index::LogIndex;
 use crate::read_lease::LeaseTimeouts;
 
 fn at(applied_index: u64) -> AppliedReport {

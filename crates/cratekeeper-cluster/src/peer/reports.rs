@@ -1,11 +1,11 @@
 //! What a node reports about itself on each append stream.
 
+use cratekeeper_state::LogIndex;
 use cratekeeper_wire::pb::peer as pb;
 use tokio::time::Instant;
 
 use crate::condition::{Diagnosis, Fault};
 use crate::disk_condition::DiskCondition;
-use crate::log_index::LogIndex;
 
 /// How far a node has applied the log, and its condition, as reported by the node itself.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

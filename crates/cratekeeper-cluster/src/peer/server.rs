@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use cratekeeper_domain::{Actor, PackageId};
+use cratekeeper_state::Progress;
 use cratekeeper_wire::decode_actor;
 use cratekeeper_wire::pb::event as pb_event;
 use cratekeeper_wire::pb::peer as pb;
@@ -47,7 +48,6 @@ use crate::peer::snapshot::receive::{Intake, receive_snapshot};
 use crate::raft::Raft;
 use crate::raft_types::convert::MalformedMessage;
 use crate::raft_types::{TypeConfig, is_from_new_leader};
-use crate::store::Progress;
 
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 /// How many bytes of append requests can be on their way to one stream before the sender has to wait.

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use cratekeeper_state::Progress;
 use cratekeeper_wire::pb::peer as pb;
 use parking_lot::Mutex;
 use rcgen::{
@@ -30,7 +31,6 @@ use crate::identity::Identity;
 use crate::node_file::NodeFile;
 use crate::raft_types::Member;
 use crate::read_lease::{LeaseTimeouts, ReadLease};
-use crate::store::Progress;
 use crate::{Cluster, Failure, NodeOptions, NodeRole, PeerTls};
 
 const SERVER: &str = "127.0.0.2";

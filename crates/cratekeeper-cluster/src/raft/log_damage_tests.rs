@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use cratekeeper_state::is_damage;
 use openraft::EntryPayload;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 use openraft::vote::RaftLeaderId;
@@ -13,7 +14,6 @@ use super::log_rows::{FAMILIES, META, PROMISES, PURGED, database_options, family
 use super::log_store::LogStore;
 use crate::identity::Identity;
 use crate::raft_types::{Entry, LogId, Proposal, TypeConfig, Vote};
-use crate::store::is_damage;
 
 const ENTRIES: u64 = 24;
 

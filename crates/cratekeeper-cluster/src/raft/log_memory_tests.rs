@@ -1,12 +1,12 @@
 //! The Raft log and the state share their memory.
 
 use cratekeeper_base::memory::Budget;
+use cratekeeper_state::memory::MEMTABLES;
+use cratekeeper_state::{Database, Family};
 use rocksdb::{DB, properties};
 
 use super::log_rows;
 use super::log_store::LogStore;
-use crate::store::memory::MEMTABLES;
-use crate::store::{Database, Family};
 
 const MIB: usize = 1 << 20;
 

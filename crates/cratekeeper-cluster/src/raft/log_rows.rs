@@ -2,13 +2,13 @@
 
 use std::io;
 
+use cratekeeper_state::memory;
 use prost::Message;
 use rocksdb::{DB, Direction, IteratorMode, ReadOptions};
 
 use super::frame::{decode_frame, encode_frame};
 use crate::raft_types::Entry;
 use crate::raft_types::convert;
-use crate::store::memory;
 
 /// Key: index, 8 bytes big endian. Value: a frame (see [`encode_frame`]) around a `cratekeeper.peer.v1.Entry`.
 pub(super) const LOG: &str = "log";

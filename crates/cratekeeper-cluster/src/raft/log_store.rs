@@ -9,6 +9,7 @@ use std::sync::{Arc, Weak};
 use std::time::Instant;
 
 use cratekeeper_faults::point;
+use cratekeeper_state::{ReadFailures, opening_error};
 use cratekeeper_wire::pb::peer as pb;
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader};
@@ -29,8 +30,6 @@ use crate::disk_condition::PendingWrites;
 use crate::identity::Identity;
 use crate::raft_types::convert;
 use crate::raft_types::{Entry, LogId, TypeConfig, Vote};
-use crate::store::ReadFailures;
-use crate::store::opening_error;
 
 /// Maximum size of the entries in one AppendEntries, so that a single message never blocks a slow link.
 const READ_BYTES_MAX: usize = 2 << 20;

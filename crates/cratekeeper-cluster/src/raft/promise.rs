@@ -8,13 +8,12 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use bytes::Bytes;
+use cratekeeper_state::{LogIndex, write_durably};
 use cratekeeper_wire::pb::peer as pb;
 
 use super::frame::{decode_frame, encode_frame};
-use crate::log_index::LogIndex;
 use crate::raft_types::convert;
 use crate::raft_types::{LogId, Vote, index_of};
-use crate::store::write_durably;
 
 /// Returns the term of the vote and the index of the last entry that the log in `data_dir` has synced.
 pub(crate) fn promised(data_dir: &Path) -> io::Result<(u64, LogIndex)> {

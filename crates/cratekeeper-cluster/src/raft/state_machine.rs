@@ -10,6 +10,10 @@ use std::time::{Duration, Instant};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{StreamId, UpstreamCrateId};
 use cratekeeper_faults::point;
+use cratekeeper_state::{
+    AppendOutcome, Family, LogIndex, META_APPLIED, META_MEMBERSHIP, Progress, StagedWrites, State,
+    StorageError, append, catch_defect, removed_node,
+};
 use cratekeeper_wire::pb::peer as pb;
 use cratekeeper_wire::pb::state::Head;
 use cratekeeper_wire::{EventKind, decode_append};
@@ -21,7 +25,6 @@ use prost::Message;
 use crate::delays::Delays;
 use crate::disk_condition::PendingWrites;
 use crate::disk_space::bytes_below;
-use crate::log_index::LogIndex;
 use crate::raft_types::convert;
 use crate::raft_types::{
     ApplyOutcome, Entry, LogId, Membership, RaftRows, SnapshotMeta, StoredMembership, TypeConfig,
@@ -30,10 +33,6 @@ use crate::raft_types::{
 use crate::simulated_disk::{DiskWork, wait_while_hung};
 use crate::snapshot::Snapshot;
 use crate::snapshot::{SnapshotBuilder, SnapshotDirectory, Snapshots};
-use crate::store::{
-    AppendOutcome, Family, META_APPLIED, META_MEMBERSHIP, Progress, StagedWrites, State,
-    StorageError, append, catch_defect, removed_node,
-};
 
 /// One write holds at most this many entries and roughly this many bytes of proposals.
 const BATCH_ENTRIES_MAX: usize = 512;

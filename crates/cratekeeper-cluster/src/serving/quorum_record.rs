@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use cratekeeper_state::LogIndex;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
-
-use crate::log_index::LogIndex;
 
 /// One change can be the last write of a leader that has died.
 const CHANGES_MIN: u32 = 2;

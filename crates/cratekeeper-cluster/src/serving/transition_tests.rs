@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::*;
 use crate::api::{Claim, Delay, MemberRole, StoreUse};
-use crate::log_index::LogIndex;
+use cratekeeper_state::LogIndex;
 use crate::read_lease::TICK;
 
 pub(super) const GRACE: Duration = Duration::from_secs(100);

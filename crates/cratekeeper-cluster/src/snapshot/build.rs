@@ -11,6 +11,7 @@ use std::time::Instant;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_faults::point;
+use cratekeeper_state::{Database, Generation, StorageError, is_damage, sync_tree};
 use cratekeeper_wire::pb::peer as pb;
 use openraft::storage::RaftSnapshotBuilder;
 use rocksdb::checkpoint::Checkpoint;
@@ -20,7 +21,6 @@ use super::manifest::{self, SnapshotDirectory};
 use crate::raft_types::convert;
 use crate::raft_types::{RaftRows, SnapshotMeta, TypeConfig};
 use crate::snapshot::Snapshot;
-use crate::store::{Database, Generation, StorageError, is_damage, sync_tree};
 
 /// A checkpoint that was taken and waits to be hashed.
 pub(crate) struct SnapshotBuilder {

@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use cratekeeper_faults::point;
+use cratekeeper_state::{Database, State, StorageError};
 
 use super::build::is_outside_state;
 use super::inventory::{Snapshots, meta_of};
 use super::manifest::SnapshotDirectory;
 use crate::raft_types::{RaftRows, SnapshotMeta};
-use crate::store::{Database, State, StorageError};
 
 impl Snapshots {
     /// Installs a snapshot, unless it is older than what is applied. Every file was verified when it was received, and is verified again if
@@ -62,7 +62,7 @@ impl Snapshots {
             return Ok(snapshot);
         }
         let path = self.new_path(meta);
-        crate::store::sync_tree(&snapshot.path).map_err(at("sync", &snapshot.path))?;
+        cratekeeper_state::sync_tree(&snapshot.path).map_err(at("sync", &snapshot.path))?;
         fs::rename(&snapshot.path, &path).map_err(at("shelve", &snapshot.path))?;
         let adopted = snapshot.moved(path);
         self.put(adopted.clone())?;

@@ -7,6 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Weak;
 
+use cratekeeper_state::{StorageError, sync_directory};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -14,7 +15,6 @@ use super::manifest::{InUse, SnapshotDirectory};
 use crate::raft_types::SnapshotMeta;
 use crate::raft_types::convert;
 use crate::snapshot::Snapshot;
-use crate::store::{StorageError, sync_directory};
 use cratekeeper_base::with_causes;
 
 /// Name prefix of snapshots that are still being built. Leftovers are deleted at start.

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use crate::api::StartError;
 use crate::node::storage;
-use crate::store::{is_damage, write_durably};
 use cratekeeper_base::with_causes;
+use cratekeeper_state::{is_damage, write_durably};
 
 /// Advice that ends every message about a data directory that a node must not use. It must never cost the last good copy.
 pub(crate) const START_EMPTY: &str = "Do not delete this directory: it may hold the newest data. If `cratekeeper cluster status` on another node shows a healthy \

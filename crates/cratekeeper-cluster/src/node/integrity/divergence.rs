@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use cratekeeper_state::history;
 use tokio::time::Instant;
 
 use crate::api::Failure;
@@ -11,7 +12,6 @@ use crate::node::Node;
 use crate::node::integrity::corruption::{self, START_EMPTY, corruption_message};
 use crate::raft_types::LogId;
 use crate::serving::Observation;
-use crate::store::history;
 
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);

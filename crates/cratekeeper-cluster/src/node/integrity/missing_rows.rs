@@ -6,10 +6,12 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_faults::point;
+use cratekeeper_state::{
+    BACKFILLED_PROJECTIONS, Database, Generation, StorageError, catch_up_search,
+};
 use tokio::time::sleep;
 
 use crate::node::Node;
-use crate::store::{BACKFILLED_PROJECTIONS, Database, Generation, StorageError, catch_up_search};
 
 /// Time between two looks for another generation of the state.
 const GENERATION_CHECK_INTERVAL: Duration = Duration::from_millis(300);

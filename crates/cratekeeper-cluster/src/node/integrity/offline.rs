@@ -10,6 +10,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use cratekeeper_domain::{Event, InstallationEvent, StreamId};
+use cratekeeper_state::StorageError;
 use cratekeeper_wire::{CHAIN_START, chain_hash, decode_record, leaf_hash, pb};
 use prost::Message;
 use serde::Serialize;
@@ -18,7 +19,6 @@ use crate::api::{HistoryHead, StartError};
 use crate::node::integrity::corruption::MARK;
 use crate::node::storage;
 use crate::raft::log_copy::{LogCopy, lock_log};
-use crate::store::StorageError;
 use states::States;
 use tail::{Tail, read_tail};
 

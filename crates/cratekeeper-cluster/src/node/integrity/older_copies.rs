@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use cratekeeper_state::write_durably;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, sleep};
 
@@ -21,7 +22,6 @@ use crate::node::{JoinedNode, Node};
 use crate::raft::promised;
 use crate::serving::{Observation, Probe};
 use crate::raft_types::index_of;
-use crate::store::write_durably;
 use cratekeeper_base::with_causes;
 
 /// In the data directory: how often a node was started with it.

@@ -4,10 +4,10 @@
 use std::cmp::Ordering;
 use std::path::Path;
 
+use cratekeeper_state::LogIndex;
 use crc32c::crc32c;
 use serde::{Deserialize, Serialize};
 
-use crate::log_index::LogIndex;
 use crate::node::checked_json;
 use crate::node::integrity::corruption::START_EMPTY;
 

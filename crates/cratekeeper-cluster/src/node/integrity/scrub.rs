@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_base::{spawn_blocking, with_causes};
+use cratekeeper_state::{Family, StorageError};
 use rocksdb::{DB, IteratorMode, ReadOptions};
 use tokio::time::{Instant, sleep};
 
 use crate::node::Node;
 use crate::raft::log_rows;
 use crate::snapshot::same_inode;
-use crate::store::{Family, StorageError};
 
 /// Time between the end of a pass and the start of the next one. The first pass starts when the node is ready.
 const SCRUB_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);

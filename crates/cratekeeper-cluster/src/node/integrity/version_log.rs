@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
+use cratekeeper_state::StorageError;
 use tokio::time::sleep;
 
 use crate::node::Node;
-use crate::store::StorageError;
 
 /// Size of the events that are read in one step. Clients that need the log wait for the step, and then read the rest themselves.
 const STEP_BYTES: usize = 4 << 20;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use cratekeeper_domain::{AdmittedNode, InstallationCommand, StreamId, StreamState};
 use cratekeeper_faults::point;
+use cratekeeper_state::StorageError;
 use cratekeeper_wire::pb::peer as pb;
 use openraft::errors::{ClientWriteError, RaftError};
 use tokio::time::{Instant, timeout_at};
@@ -14,7 +15,6 @@ use crate::node::membership::feature_level;
 use crate::node::{JoinedNode, Node};
 use crate::peer::JoinAnswer;
 use crate::raft_types;
-use crate::store::StorageError;
 use cratekeeper_base::with_causes;
 
 const ADD_LEARNER_TIMEOUT: Duration = Duration::from_secs(10);

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use cratekeeper_domain::{Actor, InstallationCommand};
 use cratekeeper_faults::point;
+use cratekeeper_state::LogIndex;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
@@ -13,7 +14,6 @@ use openraft::raft::Precondition;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::api::{MembershipError, NodeRole};
-use crate::log_index::LogIndex;
 use crate::node::{JoinedNode, Node};
 use crate::peer::{CallError, Change};
 use crate::raft_types::{self, index_of};

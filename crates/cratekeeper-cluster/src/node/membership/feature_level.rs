@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{InstallationCommand, NEWEST_LEVEL, OLDEST_LEVEL};
+use cratekeeper_state::{State, StorageError, too_new};
 use cratekeeper_wire::pb::peer as pb;
 
 use crate::RELEASE;
@@ -11,7 +12,6 @@ use crate::api::{NodeOptions, StartError};
 use crate::node::integrity::corruption::while_starting;
 use crate::node::{JoinedNode, Node};
 use crate::peer::About;
-use crate::store::{State, StorageError, too_new};
 
 /// Highest level that this node supports: the newest one it knows, unless the operator has set a lower maximum.
 pub(crate) fn highest_supported(options: &NodeOptions) -> u32 {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_domain::{StreamId, StreamState};
+use cratekeeper_state::StorageError;
 use tokio::time::Instant;
 
 use crate::api::{ClusterStatus, HistoryHead, MemberRole, MemberStatus, NodeRole, ReadError};
 use crate::node::{JoinedNode, Node};
-use crate::store::StorageError;
 
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 

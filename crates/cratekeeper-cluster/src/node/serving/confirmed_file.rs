@@ -5,14 +5,13 @@ use std::time::Duration;
 use std::{fs, io};
 
 use cratekeeper_base::spawn_blocking;
+use cratekeeper_state::{LogIndex, write_durably};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::observing::moment;
-use crate::log_index::LogIndex;
 use crate::node::{Node, checked_json};
 use crate::serving::{GracePeriod, Observation, SAVE_INTERVAL, SavedGracePeriod};
-use crate::store::write_durably;
 
 const FILE_NAME: &str = "CONFIRMED";
 const TICK: Duration = Duration::from_millis(250);

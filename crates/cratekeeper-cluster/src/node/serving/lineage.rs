@@ -4,7 +4,7 @@ use cratekeeper_domain::{Event, InstallationEvent, StreamId};
 
 use crate::api::{Lineage, ReadError};
 use crate::node::Node;
-use crate::store::history;
+use cratekeeper_state::history;
 
 impl Node {
     /// See `Cluster::lineage`.

@@ -4,12 +4,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_state::LogIndex;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
 use super::observing::moment;
 use crate::api::Delay;
-use crate::log_index::LogIndex;
 use crate::node::gauges::age;
 use crate::node::leadership::leader::Search;
 use crate::node::write::visible::LEADER_APPLY_TIMEOUT;

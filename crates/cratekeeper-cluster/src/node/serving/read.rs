@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::UpstreamCrateId;
+use cratekeeper_state::StorageError;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::api::{IndexFile, ReadError, UpstreamFile};
 use crate::node::Node;
 use crate::peer::{CallError, Confirmation, NoQuorum, ReadIndex};
 use crate::serving::ServingState;
-use crate::store::StorageError;
 
 /// How long a node waits for newer data before it asks the leader. A follower rarely lags more than this.
 const FOLLOWER_LAG_TIMEOUT: Duration = Duration::from_millis(100);

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use cratekeeper_state::LogIndex;
 use futures::future::join_all;
 use tokio::time::Instant;
 
 use crate::condition::{Condition, Fault};
 use crate::disk_condition::{DISK_WAIT_MAX, DiskCondition};
-use crate::log_index::LogIndex;
 use crate::node::gauges::age;
 use crate::node::serving::give_way::PEER_TIMEOUT;
 use crate::node::{JoinedNode, Node};

@@ -9,6 +9,7 @@ use cratekeeper_domain::{
     TokenId,
 };
 use cratekeeper_faults::point;
+use cratekeeper_state::FoldedStream;
 use cratekeeper_wire::pb::peer as pb;
 use tokio::time::{Instant, sleep_until};
 
@@ -22,7 +23,6 @@ use crate::node::startup::restore::take_over;
 use crate::node::startup::volume::Volume;
 use crate::node::{JoinedNode, Node, storage};
 use crate::raft_types;
-use crate::store::FoldedStream;
 use cratekeeper_base::with_causes;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);

@@ -12,6 +12,10 @@ use cratekeeper_domain::{
     continue_restored_history, issue_after_restore,
 };
 use cratekeeper_faults::point;
+use cratekeeper_state::{
+    META_APPLIED, META_MEMBERSHIP, Replay, ReplayError, State, StorageError, sync_directory,
+    write_durably,
+};
 use cratekeeper_wire::{Append, decode_append, encode_append, pb};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -32,10 +36,6 @@ use crate::peer::Dialer;
 use crate::raft::log_store::LogStore;
 use crate::raft_types::convert;
 use crate::raft_types::{Member, Membership, StoredMembership};
-use crate::store::{
-    META_APPLIED, META_MEMBERSHIP, Replay, ReplayError, State, StorageError, sync_directory,
-    write_durably,
-};
 use cratekeeper_base::with_causes;
 
 const FILE_NAME: &str = "RESTORING";

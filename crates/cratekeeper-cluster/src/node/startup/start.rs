@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use cratekeeper_state::{LogIndex, STATE_FORMAT, State};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -16,7 +17,6 @@ use crate::api::{
 use crate::cookie_key::CookieKey;
 use crate::delays::Delays;
 use crate::disk_space;
-use crate::log_index::LogIndex;
 use crate::node::integrity::corruption::while_starting;
 use crate::node::membership::feature_level;
 use crate::node::serving::observing::SharedServingState;
@@ -29,7 +29,6 @@ use crate::peer::{self, AppliedReport, BoundPeer, Dialer, PeerCertificates, Peer
 use crate::raft::log_store::LogStore;
 use crate::raft_types::RaftRows;
 use crate::read_lease::{LeaseTimeouts, ReadLease};
-use crate::store::{STATE_FORMAT, State};
 
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 const TRIGGER_INTERVAL: Duration = Duration::from_millis(500);

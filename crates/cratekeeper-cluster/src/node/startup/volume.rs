@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use cratekeeper_state::State;
 use parking_lot::Mutex;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
@@ -14,7 +15,6 @@ use crate::node::storage;
 use crate::node_file::NodeFile;
 use crate::peer::PeerCertificates;
 use crate::raft::log_store::LogStore;
-use crate::store::State;
 
 /// The parts of a volume that does not belong to a node yet.
 pub(crate) struct Volume<'a> {

@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use cratekeeper_state::clock::differ;
 use tokio::time::{Instant, sleep_until};
 
 use crate::api::ExecuteError;
-use crate::clock::{differ, now_ms, offset_seconds};
+use crate::clock::{now_ms, offset_seconds};
 use crate::node::{JoinedNode, Node};
 use crate::peer::CallError;
 

@@ -2,6 +2,7 @@
 
 use cratekeeper_domain::Command;
 use cratekeeper_faults::point;
+use cratekeeper_state::history;
 use tokio::time::{Instant, timeout_at};
 
 use crate::api::{CommandOutcome, ExecuteError, Request};
@@ -10,7 +11,6 @@ use crate::node::write::decision::DecisionInput;
 use crate::node::write::propose::Completion;
 use crate::node::{JoinedNode, Node};
 use crate::peer::CallError;
-use crate::store::history;
 
 /// Maximum number of decisions for one command. The leader decides again if a stream that it read has changed.
 const DECISIONS_MAX: u32 = 8;

@@ -8,10 +8,10 @@ use cratekeeper_domain::{
     NeighborSearch, PackageId, PackagePart, Rejection, ReleaseCommand, SbomCommand, StreamId, View,
     Visibility, decide,
 };
+use cratekeeper_state::{StorageError, image_blocks, image_queries, neighbors, queries, sbom_rows};
 
 use crate::api::{ExecuteError, Request};
 use crate::node::Node;
-use crate::store::{StorageError, image_blocks, image_queries, neighbors, queries, sbom_rows};
 
 /// The state that a decision has read, with the position of each stream.
 pub(crate) struct DecisionInput {

@@ -3,10 +3,10 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use cratekeeper_domain::{PackageId, StreamId};
+use cratekeeper_state::State;
 use tokio::sync::Mutex;
 
 use crate::api::Request;
-use crate::store::State;
 
 /// Number of lanes for commands. Commands in different lanes are decided at the same time.
 const COMMAND_LANES: usize = 4096;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use cratekeeper_domain::{Event, Rejection, StreamId};
 use cratekeeper_faults::point;
+use cratekeeper_state::{LogIndex, State, StorageError, check_entry};
 use cratekeeper_wire::{Append, encode_append};
 use openraft::errors::{ClientWriteError, LinearizableReadError, RaftError};
 use openraft::raft::linearizable_read::LinearizerOption;
@@ -11,12 +12,10 @@ use tokio::time::{Instant, timeout_at};
 use tracing::Instrument;
 
 use crate::api::{CommandOutcome, ExecuteError, Request};
-use crate::log_index::LogIndex;
 use crate::node::JoinedNode;
 use crate::node::write::decision::DecisionInput;
 use crate::peer::{CallError, Confirmation, MESSAGE_BYTES_MAX, NoQuorum};
 use crate::raft_types::{ApplyOutcome, Proposal};
-use crate::store::{State, StorageError, check_entry};
 
 /// A larger entry could not be sent to the other nodes, and all later entries would wait for it. The rest of the message is small.
 const PROPOSAL_BYTES_MAX: usize = MESSAGE_BYTES_MAX - 64 * 1024;

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use cratekeeper_domain::{Command, UpstreamCommand};
+use cratekeeper_state::LogIndex;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::Instant;
 use tracing::Instrument;
 
 use crate::api::{ExecuteError, Request};
-use crate::log_index::LogIndex;
 use crate::node::{JoinedNode, Node};
 use crate::peer::{CallError, Confirmation, NoQuorum, ReadIndex};
 

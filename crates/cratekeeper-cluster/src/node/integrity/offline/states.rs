@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use cratekeeper_base::with_causes;
+use cratekeeper_state::{Database, Family, StorageError, missing_event};
 use cratekeeper_wire::pb::state::Head;
 
 use crate::raft_types::{LogId, RaftRows};
-use crate::store::{Database, Family, StorageError, missing_event};
 
 /// The position of a generation of the state, or of a snapshot.
 pub(super) struct StatePosition {

@@ -5,6 +5,10 @@ use std::path::Path;
 
 use bytes::Bytes;
 use cratekeeper_base::with_causes;
+use cratekeeper_state::{
+    Database, Family, LogIndex, Replay, ReplayError, StagedWrites, StorageError, append,
+    catch_defect, missing_event,
+};
 use cratekeeper_wire::pb::event as pb;
 use cratekeeper_wire::pb::state::Head;
 use cratekeeper_wire::{decode_append, decode_record};
@@ -12,13 +16,8 @@ use openraft::EntryPayload;
 use prost::Message;
 
 use super::states::States;
-use crate::log_index::LogIndex;
 use crate::raft::log_copy::LogCopy;
 use crate::raft_types::{Entry, LogId};
-use crate::store::{
-    Database, Family, Replay, ReplayError, StagedWrites, StorageError, append, catch_defect,
-    missing_event,
-};
 
 /// Size of the records that are folded before the next ones are read.
 const BATCH_BYTES: usize = 4 << 20;

@@ -161,10 +161,11 @@ impl JoinedNode {
 
 #[cfg(test)]
 mod tests {
+    use cratekeeper_state::Database;
+
     use super::*;
     use crate::cluster_tests::{Place, until};
     use crate::node::integrity::progress::Progress;
-    use crate::store::Database;
     use crate::{Cluster, NodeOptions, NodeRole, Records};
 
     /// Records in another store than that of the other nodes.
