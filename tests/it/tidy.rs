@@ -157,7 +157,7 @@ const CLUSTER_LAYERS: Layers = Layers {
     folder: "crates/cratekeeper-cluster/src",
     lines: &[
         "simulation",
-        "leader_task",
+        "leader_task read",
         "cluster",
         "node",
         "peer",

@@ -1,23 +1,12 @@
-//! [`Cluster`]: the handle the server holds. Its queries are in the modules below, by topic.
+//! [`Cluster`]: the handle the server holds. Most of its queries are in `read/`.
 
-mod access;
 mod accounts;
-mod crates;
 mod downloads;
 mod events;
-mod images;
+mod index_files;
 mod members;
-mod mirrored_crates;
-mod packages;
-mod public;
-mod releases;
-mod retention;
-mod sboms;
-mod search;
 mod serving;
-mod usage;
-mod version_changes;
-mod version_log;
+mod unchecked;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -157,7 +146,7 @@ impl Cluster {
 
     /// Returns what was found on this node. Before the node has caught up once, something that is missing may exist on others, so this is
     /// an error.
-    fn found<T>(&self, found: Option<T>) -> Result<Option<T>, ReadError> {
+    pub(crate) fn found<T>(&self, found: Option<T>) -> Result<Option<T>, ReadError> {
         if found.is_some() || self.node.serving().has_complete_data() {
             Ok(found)
         } else {

@@ -30,6 +30,7 @@ mod node_file;
 mod peer;
 mod raft;
 mod raft_types;
+mod read;
 mod read_lease;
 #[cfg(test)]
 mod read_lease_tests;

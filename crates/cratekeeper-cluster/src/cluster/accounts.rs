@@ -1,19 +1,11 @@
-//! Queries about accounts and their tokens.
+//! Whether this node knows the tokens, its cache of jobs, and the proofs in cookies.
 
-use std::sync::Arc;
-
-use cratekeeper_domain::{Account, Login, TokenHash, TokenId};
-use cratekeeper_state::queries;
+use cratekeeper_domain::TokenHash;
 
 use super::Cluster;
-use crate::api::{PresentedCredential, ReadError};
+use crate::api::PresentedCredential;
 
 impl Cluster {
-    /// Finds the token or session with this hash, and its account. Also finds revoked and expired tokens, and sessions that have ended.
-    pub fn token(&self, hash: &TokenHash) -> Result<Option<PresentedCredential>, ReadError> {
-        self.found(self.node.state().presented(hash)?)
-    }
-
     /// Returns a MAC of `hash` that only running nodes can compute. After [`Cluster::barrier`], this node uses the same key as the leader.
     pub fn cookie_proof(&self, hash: &TokenHash) -> [u8; 32] {
         self.node.cookie_key().sign(hash).into()
@@ -24,31 +16,13 @@ impl Cluster {
         self.node.cookie_key().sign(hash) == *proof
     }
 
-    pub fn token_owner(&self, token: &TokenId) -> Result<Option<Arc<Account>>, ReadError> {
-        let state = self.node.state();
-        match queries::token_owner(&state.live(), token)? {
-            Some(login) => Ok(state.account(&login)?),
-            None => self.found(None),
-        }
-    }
-
-    pub fn account(&self, login: &Login) -> Result<Option<Arc<Account>>, ReadError> {
-        self.found(self.node.state().account(login)?)
-    }
-
-    /// Returns accounts in order of login.
-    pub fn accounts(
+    /// Returns the sender of an identity token that the caller has verified, by its hash. `find` looks for the trusted pipeline and the account. Its
+    /// result is cached until the next event.
+    pub fn job<E>(
         &self,
-        after: Option<&Login>,
-        limit: usize,
-    ) -> Result<Vec<Arc<Account>>, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
-        let logins = queries::logins(&state.live(), after, limit)?;
-        let mut accounts = Vec::with_capacity(logins.len());
-        for login in logins {
-            accounts.extend(state.account(&login)?);
-        }
-        Ok(accounts)
+        hash: &TokenHash,
+        find: impl FnOnce() -> Result<PresentedCredential, E>,
+    ) -> Result<PresentedCredential, E> {
+        self.node.state().job(hash, find)
     }
 }

@@ -1,8 +1,12 @@
-//! Queries about the event log and its hash chain.
+//! Queries about the event log, its hash chain, and events that the caller already knows. They need no check that the node is current:
+//! each node has a prefix of the same log. Backups, webhooks and the start of a node read as far as that prefix reaches.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use bytes::Bytes;
-use cratekeeper_domain::{RecordedEvent, StreamId};
-use cratekeeper_state::{history, queries};
+use cratekeeper_domain::{Checksum, Mark, Package, PackageVersion, RecordedEvent, StreamId};
+use cratekeeper_state::{history, package_search, sbom_rows, version_changes};
 use tokio::sync::watch;
 
 use super::Cluster;
@@ -12,12 +16,6 @@ use crate::api::{HistoryHead, ReadError};
 const EVENT_BATCH_BYTES: usize = 256 << 10;
 
 impl Cluster {
-    /// Returns the position of the newest event in a stream, as applied on this node. 0 if there is none.
-    pub fn position(&self, stream: &StreamId) -> Result<u64, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(queries::position(&self.node.state().live(), stream)?)
-    }
-
     /// Returns the event with this sequence, if the history here reaches it.
     pub fn event(&self, sequence: u64) -> Result<Option<RecordedEvent>, ReadError> {
         Ok(history::find_event(&self.node.state().live(), sequence)?)
@@ -87,5 +85,46 @@ impl Cluster {
     /// The time of the newest event that this node has applied.
     pub fn newest_event_time_ms(&self) -> Result<u64, ReadError> {
         Ok(self.node.state().live().head()?.time_ms)
+    }
+
+    /// Returns what is known about each upload of a package, by sequence. Reads one event for each, so it blocks for a moment.
+    pub fn package_facts(&self, package: &Package) -> Result<BTreeMap<u64, Vec<u8>>, ReadError> {
+        let live = self.node.state().live();
+        let versions = package.versions.values();
+        let available = versions.filter(|version| version.mark != Mark::Removed);
+        let mut facts = BTreeMap::new();
+        for file in available.flat_map(|version| version.files.values()) {
+            if let Entry::Vacant(new) = facts.entry(file.sequence) {
+                new.insert(package_search::facts(&live, file.sequence)?);
+            }
+        }
+        Ok(facts)
+    }
+
+    /// Like [`Cluster::package_facts`], but only about one build of a version. Also returns those of versions that were removed.
+    pub fn build_facts(
+        &self,
+        version: &PackageVersion,
+        build: &str,
+    ) -> Result<BTreeMap<u64, Vec<u8>>, ReadError> {
+        let live = self.node.state().live();
+        let mut facts = BTreeMap::new();
+        for file in version.files.values().filter(|file| file.build == build) {
+            if let Entry::Vacant(new) = facts.entry(file.sequence) {
+                new.insert(package_search::uncached_facts(&live, file.sequence)?);
+            }
+        }
+        Ok(facts)
+    }
+
+    /// Returns whether an event only adds files to a version that existed before.
+    pub fn adds_files(&self, recorded: &RecordedEvent) -> Result<bool, ReadError> {
+        let live = self.node.state().live();
+        Ok(version_changes::adds_files(&live, recorded)?)
+    }
+
+    /// Returns the lists that the event with this sequence has replaced or removed. Other releases may still have the same ones.
+    pub fn dropped_sboms(&self, sequence: u64) -> Result<Vec<Checksum>, ReadError> {
+        Ok(sbom_rows::dropped(&self.node.state().live(), sequence)?)
     }
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use cratekeeper_domain::{CanonicalName, SearchQuery, Visibility};
 use cratekeeper_state::{Generation, search};
 
-use super::Cluster;
 use super::access::limited;
+use crate::Cluster;
 use crate::api::{Dependent, FoundCrates, ReadError};
 
 impl Cluster {

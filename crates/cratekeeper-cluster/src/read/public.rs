@@ -5,7 +5,7 @@ use std::sync::Arc;
 use cratekeeper_domain::{PublicFile, PublicId, PublicPackage, StreamId, StreamState};
 use cratekeeper_state::public_queries;
 
-use super::Cluster;
+use crate::Cluster;
 use crate::api::{ReadError, RecordedPublicPackage};
 
 impl Cluster {
@@ -23,11 +23,6 @@ impl Cluster {
     /// Returns only the sequence of [`Cluster::public_package`], which shows quickly whether the package has changed.
     pub fn public_sequence(&self, id: &PublicId) -> Result<u64, ReadError> {
         self.known_sequence(public_queries::sequence(&self.node.state().live(), id)?)
-    }
-
-    /// Returns a number that changes with each event of a package, and sometimes without one. Reads no row. Call this before you read the package.
-    pub fn public_writes(&self, id: &PublicId) -> u64 {
-        self.node.state().writes(&StreamId::Public(id.clone()))
     }
 
     /// Returns a file if a client has downloaded it. Reads one row.

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use cratekeeper_domain::Release;
 use cratekeeper_state::projects;
 
-use super::Cluster;
+use crate::Cluster;
 use crate::api::ReadError;
 
 impl Cluster {

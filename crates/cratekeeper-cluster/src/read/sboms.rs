@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    Audit, Checksum, Ecosystem, Format, PackageId, ReleaseSboms, ReportedFindings, StreamId,
-    StreamState, Visibility,
+    PackageId, ReleaseSboms, ReportedFindings, StreamId, StreamState, Visibility,
 };
 use cratekeeper_state::sbom_rows;
 
-use super::Cluster;
+use crate::Cluster;
 use crate::api::ReadError;
 
 impl Cluster {
@@ -39,22 +38,6 @@ impl Cluster {
     pub fn sboms_revision(&self) -> Result<u64, ReadError> {
         self.must_have_caught_up()?;
         Ok(sbom_rows::revision(&self.node.state().live())?)
-    }
-
-    /// Returns the lists that the event with this sequence has replaced or removed. Other releases may still have the same ones.
-    pub fn dropped_sboms(&self, sequence: u64) -> Result<Vec<Checksum>, ReadError> {
-        Ok(sbom_rows::dropped(&self.node.state().live(), sequence)?)
-    }
-
-    /// Returns the named ecosystems and the dismissals, as applied on this node. They are always in memory.
-    pub fn audit(&self) -> Arc<Audit> {
-        self.node.state().audit()
-    }
-
-    /// Returns whether audits need the advisories of an ecosystem. The lock files in crates are lists that no event names.
-    pub fn is_audited(&self, ecosystem: Ecosystem) -> bool {
-        self.audit().ecosystems.contains(&ecosystem)
-            || (ecosystem == Format::Crate.into() && self.has_crates())
     }
 
     /// Returns false while this node catches up.

@@ -2,12 +2,11 @@
 //! final.
 
 use cratekeeper_domain::{
-    ContentDigest, ImageName, ManifestBlock, PackageId, StoredBlob, StoredManifest, StoredTag, Tag,
-    Visibility,
+    ContentDigest, ImageName, PackageId, StoredBlob, StoredManifest, StoredTag, Tag, Visibility,
 };
-use cratekeeper_state::{image_blocks, image_queries};
+use cratekeeper_state::image_queries;
 
-use super::Cluster;
+use crate::Cluster;
 use crate::api::ReadError;
 
 impl Cluster {
@@ -33,16 +32,6 @@ impl Cluster {
     ) -> Result<Option<StoredManifest>, ReadError> {
         let live = self.node.state().live();
         self.found(image_queries::manifest(&live, image, digest)?)
-    }
-
-    /// Returns why clients cannot pull a manifest: its own block, or else that of an index that names it.
-    pub fn image_block(
-        &self,
-        image: &ImageName,
-        digest: &ContentDigest,
-    ) -> Result<Option<ManifestBlock>, ReadError> {
-        let live = self.node.state().live();
-        Ok(image_blocks::block(&live, image, digest)?)
     }
 
     /// Cheaper than [`Cluster::image_manifest`], because it reads no event.

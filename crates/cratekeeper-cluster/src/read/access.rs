@@ -4,30 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    Access, CanonicalName, IdentityHash, Login, Owner, PackageId, Session, SessionId, StreamId,
-    StreamState, TokenHash, Visibility,
+    IdentityHash, Login, Owner, PackageId, Session, SessionId, StreamId, StreamState, Visibility,
 };
 use cratekeeper_state::{administrators, queries};
 
-use super::Cluster;
-use crate::api::{PresentedCredential, ReadError};
+use crate::Cluster;
+use crate::api::ReadError;
 
 impl Cluster {
-    /// Returns teams, trusted pipelines and reading limits, as applied on this node. They are always in memory.
-    pub fn access(&self) -> Arc<Access> {
-        self.node.state().access()
-    }
-
-    /// Returns the sender of an identity token that the caller has verified, by its hash. `find` looks for the trusted pipeline and the account. Its
-    /// result is cached until the next event.
-    pub fn job<E>(
-        &self,
-        hash: &TokenHash,
-        find: impl FnOnce() -> Result<PresentedCredential, E>,
-    ) -> Result<PresentedCredential, E> {
-        self.node.state().job(hash, find)
-    }
-
     /// Returns the account to which an identity was linked last. It counts only while the account has this identity.
     pub fn linked_account(&self, identity: &IdentityHash) -> Result<Option<Login>, ReadError> {
         let folded = self.node.state().folded(&StreamId::Identity(*identity))?;
@@ -57,15 +41,6 @@ impl Cluster {
         self.must_have_caught_up()?;
         let live = self.node.state().live();
         Ok(queries::sessions(&live, login, since_ms)?)
-    }
-
-    /// Returns whether a client can see a crate. True if there is no such crate.
-    pub fn can_see(
-        &self,
-        visibility: &Visibility,
-        name: &CanonicalName,
-    ) -> Result<bool, ReadError> {
-        Ok(self.node.state().can_see(visibility, name)?)
     }
 
     /// Returns the owners of a package of any format. There are none if it does not exist. Ignores reading limits.

@@ -3,7 +3,7 @@
 use cratekeeper_domain::{Checksum, PackageId, UpstreamName};
 use cratekeeper_state::usage::queries;
 
-use super::Cluster;
+use crate::Cluster;
 use crate::api::{MirrorUsage, MirroredTarball, PackageUsage, ReadError, StoreUsage};
 
 impl Cluster {

@@ -1,37 +1,14 @@
 //! Queries about the crates of this registry, and their index files.
 
-use std::sync::Arc;
-
 use cratekeeper_domain::{
     CanonicalName, CrateName, StoredDocs, StreamId, Version, VersionFacts, Visibility,
 };
 use cratekeeper_state::queries;
-use futures::FutureExt;
-use futures::future::BoxFuture;
 
-use super::Cluster;
-use crate::api::{CrateSummary, IndexFile, ReadError, TarballEntry, VersionSummary};
+use crate::Cluster;
+use crate::api::{CrateSummary, ReadError, TarballEntry, VersionSummary};
 
 impl Cluster {
-    /// Returns the index file of the crate with the lower-case name `lower_name`. `known_position` is the position in the client's
-    /// `If-None-Match`. If this node has an older file, it waits or asks the leader. It never returns an older file.
-    pub fn index_file<'a>(
-        &'a self,
-        lower_name: &'a str,
-        known_position: Option<u64>,
-    ) -> BoxFuture<'a, Result<Option<Arc<IndexFile>>, ReadError>> {
-        self.node.index_file(lower_name, known_position).boxed()
-    }
-
-    /// Like `index_file`, for a request that `serves_at_once` has admitted. `None` only means that there is no immediate answer: the crate may still exist.
-    pub fn index_file_at_once(
-        &self,
-        lower_name: &str,
-        known_position: Option<u64>,
-    ) -> Option<Arc<IndexFile>> {
-        self.node.index_file_at_once(lower_name, known_position)
-    }
-
     /// Returns the index file as it was at this time. Versions that were removed since are missing. Empty if there is no such crate. Reads all
     /// later events of the crate, so it blocks for a moment.
     pub fn past_index_file(&self, lower_name: &str, time_ms: u64) -> Result<Vec<u8>, ReadError> {
@@ -73,20 +50,6 @@ impl Cluster {
         Ok(queries::versions(&self.node.state().live(), name)?)
     }
 
-    /// Visits all versions that are not removed, as far as this node knows them. Ignores read permissions, and blocks for a while.
-    pub fn visit_versions(
-        &self,
-        visit: &mut dyn FnMut(&CrateName, &VersionSummary),
-    ) -> Result<(), ReadError> {
-        let state = self.node.state();
-        let names = queries::crates(&state.live(), None, usize::MAX, |_| Ok(true))?;
-        for name in &names {
-            let versions = queries::versions(&state.live(), &name.canonical())?;
-            versions.iter().filter(|it| !it.removed).for_each(|it| visit(name, it));
-        }
-        Ok(())
-    }
-
     /// Returns crates that the client can see, in order of canonical name.
     pub fn crates(
         &self,
@@ -116,11 +79,6 @@ impl Cluster {
         version: &Version,
     ) -> Result<Option<TarballEntry>, ReadError> {
         self.found(self.node.state().tarball(name, version)?)
-    }
-
-    /// Like [`Cluster::tarball`], but never reads the database. `None` only means that there is no immediate answer.
-    pub fn tarball_at_once(&self, name: &CanonicalName, version: &Version) -> Option<TarballEntry> {
-        self.node.state().cached_tarball(name, version)
     }
 
     /// Returns the documentation of a version. `None` if there is none, or no such version.

@@ -3,7 +3,7 @@
 use cratekeeper_domain::{Owner, PackageId, RecordedEvent, StreamId, Visibility};
 use cratekeeper_state::version_changes;
 
-use super::Cluster;
+use crate::Cluster;
 use crate::api::ReadError;
 
 impl Cluster {
@@ -36,12 +36,6 @@ impl Cluster {
         version_changes::newest(&live, streams, limit, is_news)
     }
 
-    /// Returns whether an event only adds files to a version that existed before.
-    pub fn adds_files(&self, recorded: &RecordedEvent) -> Result<bool, ReadError> {
-        let live = self.node.state().live();
-        Ok(version_changes::adds_files(&live, recorded)?)
-    }
-
     /// Returns the ID of the package with this stream, as published. `None` if there is no such package.
     pub fn published_id(&self, stream: &StreamId) -> Result<Option<PackageId>, ReadError> {
         Ok(match stream {
@@ -63,11 +57,5 @@ impl Cluster {
             return Ok(None);
         };
         Ok(Some(version_changes::streams(&live, owner, visibility)?))
-    }
-
-    /// Returns a number that changes with each change of a package or namespace, or of who can see packages. Another node, or this one after a restart, has
-    /// other numbers. Read it before you read the packages.
-    pub fn package_writes(&self) -> u64 {
-        self.node.state().package_writes()
     }
 }

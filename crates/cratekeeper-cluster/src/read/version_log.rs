@@ -4,7 +4,7 @@ use cratekeeper_domain::{CanonicalName, Version, Visibility};
 use cratekeeper_state::{log_entry, queries};
 use cratekeeper_wire::LogEntry;
 
-use super::Cluster;
+use crate::Cluster;
 use crate::api::{ProvenVersions, ReadError, SeenLog};
 
 impl Cluster {
@@ -20,13 +20,6 @@ impl Cluster {
         let row = queries::version_row(&live, name, version)?;
         let entry = row.map(|row| log_entry(&live, row.sequence));
         Ok(entry.transpose()?.flatten())
-    }
-
-    /// Returns the number of an entry in the version log, from 1. `None` if the log is in use, or does not have the entry yet, because the node
-    /// reads it after the start.
-    pub fn log_number(&self, entry: &LogEntry) -> Option<u64> {
-        let log = self.node.state().version_log.try_lock()?;
-        log.number_of(entry.sequence)
     }
 
     /// Finds versions in the version log, except those that the client cannot see. Soon after a start, this reads the rest of the versions, so it

@@ -1,28 +1,17 @@
 //! Queries for retention. Those that read a whole package or image block for a while, and leave the cache of the database to clients.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use cratekeeper_domain::{
-    ContentDigest, ImageInventory, ImageName, Login, Package, PackageId, ReleaseMarks,
-    RetiredManifest, Storage, Tag,
+    ContentDigest, ImageInventory, ImageName, Package, PackageId, ReleaseMarks, RetiredManifest,
+    Tag,
 };
 use cratekeeper_state::{image_queries, inventories, release_marks, retired_manifests};
 
-use super::Cluster;
+use crate::Cluster;
 use crate::api::ReadError;
 
 impl Cluster {
-    /// Returns the retention rules, their last run and the warnings about quotas, as applied on this node. They are always in memory.
-    pub fn storage(&self) -> Arc<Storage> {
-        self.node.state().storage()
-    }
-
-    /// Returns whether downloads by this account are not uses. Cheap enough for each download.
-    pub fn ignores_downloads_by(&self, login: &Login) -> bool {
-        self.storage().rules().ignore_downloads_by.contains(login)
-    }
-
     /// Returns all file packages and images in order, including hidden ones. `None` while this node still adds missing rows.
     pub fn package_ids(&self) -> Result<Option<Vec<PackageId>>, ReadError> {
         self.must_have_caught_up()?;

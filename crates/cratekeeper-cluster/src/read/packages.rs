@@ -1,17 +1,15 @@
 //! Queries about packages of all formats. What is missing here may still be on its way to this node, so only an answer after [`Cluster::barrier`] is
 //! final.
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    Account, Format, Mark, ObjectId, Owner, Package, PackageId, PackagePart, PackageVersion,
-    StreamState, Visibility,
+    Account, Format, ObjectId, Owner, Package, PackageId, PackagePart, StreamState, Visibility,
 };
 use cratekeeper_state::{crate_as_package, named_objects, package_search};
 
-use super::Cluster;
+use crate::Cluster;
 use crate::api::{NewestVersion, ReadError};
 
 impl Cluster {
@@ -43,36 +41,6 @@ impl Cluster {
     pub fn named_objects(&self) -> Result<Option<Vec<ObjectId>>, ReadError> {
         self.must_have_caught_up()?;
         Ok(named_objects(&self.node.state().live())?)
-    }
-
-    /// Returns what is known about each upload of a package, by sequence. Reads one event for each, so it blocks for a moment.
-    pub fn package_facts(&self, package: &Package) -> Result<BTreeMap<u64, Vec<u8>>, ReadError> {
-        let live = self.node.state().live();
-        let versions = package.versions.values();
-        let available = versions.filter(|version| version.mark != Mark::Removed);
-        let mut facts = BTreeMap::new();
-        for file in available.flat_map(|version| version.files.values()) {
-            if let Entry::Vacant(new) = facts.entry(file.sequence) {
-                new.insert(package_search::facts(&live, file.sequence)?);
-            }
-        }
-        Ok(facts)
-    }
-
-    /// Like [`Cluster::package_facts`], but only about one build of a version. Also returns those of versions that were removed.
-    pub fn build_facts(
-        &self,
-        version: &PackageVersion,
-        build: &str,
-    ) -> Result<BTreeMap<u64, Vec<u8>>, ReadError> {
-        let live = self.node.state().live();
-        let mut facts = BTreeMap::new();
-        for file in version.files.values().filter(|file| file.build == build) {
-            if let Entry::Vacant(new) = facts.entry(file.sequence) {
-                new.insert(package_search::uncached_facts(&live, file.sequence)?);
-            }
-        }
-        Ok(facts)
     }
 
     /// Returns the usable version of a file package that was created last.
@@ -132,14 +100,5 @@ impl Cluster {
         let access = state.access();
         let is_own = |owners: &BTreeSet<Owner>| access.includes(owners, account);
         Ok(Some(package_search::owned(&live, is_own)?))
-    }
-
-    /// Returns whether a client can see a package. True if there is no such package.
-    pub fn can_see_package(
-        &self,
-        visibility: &Visibility,
-        id: &PackageId,
-    ) -> Result<bool, ReadError> {
-        Ok(self.node.state().can_see_package(visibility, id)?)
     }
 }
