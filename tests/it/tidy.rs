@@ -157,8 +157,9 @@ const CLUSTER_LAYERS: Layers = Layers {
     folder: "crates/cratekeeper-cluster/src",
     lines: &[
         "simulation",
-        "leader_task read",
+        "leader_task",
         "cluster",
+        "read",
         "node",
         "peer",
         "node_file raft",

@@ -472,7 +472,7 @@ fn is_still_needed(
 ) -> anyhow::Result<bool> {
     if let (StreamId::Package(id), Some(name)) = (&recorded.stream, &needed.file) {
         let part = PackagePart::File { version: &needed.version, name };
-        let package = cluster.package_parts(id, &[part])?;
+        let package = cluster.read().package_parts(id, &[part])?;
         let version = package
             .as_deref()
             .and_then(|known| known.versions.get(&needed.version))
@@ -484,22 +484,22 @@ fn is_still_needed(
     }
     Ok(match (&recorded.stream, &recorded.event) {
         (_, Event::Crate(CrateEvent::VersionPublished { facts, .. })) => {
-            cluster.has_version(&facts.name.canonical(), &facts.version)?
+            cluster.read().has_version(&facts.name.canonical(), &facts.version)?
         }
         (StreamId::Crate(name), Event::Crate(CrateEvent::DocsStored { version, docs })) => {
-            cluster.docs(name, version)?.as_ref() == Some(docs)
+            cluster.read().docs(name, version)?.as_ref() == Some(docs)
         }
         (StreamId::Sbom(id), Event::Sbom(event)) => {
-            let known = cluster.sboms(id, event.release())?;
+            let known = cluster.read().sboms(id, event.release())?;
             known.lists().any(|(_, it)| it.sequence == recorded.sequence)
         }
         (StreamId::Image(image), Event::Image(ImageEvent::BlobAdded { digest, object, .. })) => {
-            let blob = cluster.image_blob(image, digest)?;
+            let blob = cluster.read().image_blob(image, digest)?;
             blob.is_some_and(|blob| blob.object == *object)
         }
         (StreamId::Image(image), Event::Image(ImageEvent::ManifestPushed { manifest })) => {
-            let known = cluster.image_manifest(image, &manifest.digest)?;
-            let retired = cluster.retired_manifest(image, &manifest.digest)?;
+            let known = cluster.read().image_manifest(image, &manifest.digest)?;
+            let retired = cluster.read().retired_manifest(image, &manifest.digest)?;
             let restorable = retired.filter(|it| !it.is_expired).map(|it| it.stored);
             known.or(restorable).is_some_and(|it| it.manifest.object == manifest.object)
         }

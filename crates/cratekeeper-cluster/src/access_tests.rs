@@ -42,7 +42,7 @@ pub(crate) async fn sign_in(node: &Cluster, name: &str, number: u8, begun_ms: u6
         expires_at_ms: now_ms() + HOUR_MS,
         identity,
         login: login(name),
-        linked: node.linked_account(&identity).expect("reads"),
+        linked: node.read().linked_account(&identity).expect("reads"),
         groups: None,
         role: Some(Role::Publisher),
     });
@@ -79,16 +79,16 @@ async fn sessions_are_found_by_hash_and_by_time() {
     let first = sign_in(&node, "alice", 1, now - HOUR_MS).await;
     let second = sign_in(&node, "alice", 2, now).await;
     let found = |since_ms| -> Vec<SessionId> {
-        let sessions = node.sessions(&login("alice"), since_ms).expect("reads");
+        let sessions = node.read().sessions(&login("alice"), since_ms).expect("reads");
         sessions.iter().map(|session| session.id.clone()).collect()
     };
     let ids = [&first, &second].map(|actor| actor.session.clone().expect("a session"));
     assert_eq!(found(0), ids);
     assert_eq!(found(now), ids[1..]);
-    assert!(node.sessions(&login("al"), 0).expect("reads").is_empty());
+    assert!(node.read().sessions(&login("al"), 0).expect("reads").is_empty());
 
     let has_ended = || {
-        let presented = node.token(&TokenHash([1; 32])).expect("reads");
+        let presented = node.read().token(&TokenHash([1; 32])).expect("reads");
         match presented.expect("the session exists").credential {
             Credential::Session(session) if session.id == ids[0] => session.ended,
             other => panic!("another session or a token: {other:?}"),
@@ -101,7 +101,7 @@ async fn sessions_are_found_by_hash_and_by_time() {
 
     publish(&node, &second, "anvil", &[]).await.expect("stored");
     let version = Version::parse("1.0.0").expect("a version");
-    let published = node.version(&canonical("anvil"), &version).expect("reads");
+    let published = node.read().version(&canonical("anvil"), &version).expect("reads");
     let (summary, _) = published.expect("it was just published");
     assert_eq!(summary.published_in, second.session);
     a_rebuild_finds_no_difference(&place, node).await;
@@ -137,14 +137,15 @@ async fn hidden_crates_look_like_missing_ones() {
 
     // The first crate by name, the first one in a search and the number of all that it finds, and the number of dependents.
     let seen_by = |name: &str| {
-        let account = node.account(&login(name)).expect("reads");
+        let account = node.read().account(&login(name)).expect("reads");
         let visibility = Visibility::new(node.access(), account);
-        let first = node.crates(None, 1, &visibility).expect("reads");
+        let first = node.read().crates(None, 1, &visibility).expect("reads");
         let found = node
+            .read()
             .search(&SearchQuery::parse(""), 0, 1, &visibility)
             .expect("reads")
             .expect("search is prepared");
-        let dependents = node.count_dependents(&canonical("forge"), &visibility);
+        let dependents = node.read().count_dependents(&canonical("forge"), &visibility);
         (format!("{}, {} of {}", first[0], found.names[0], found.total), dependents.expect("reads"))
     };
     // Hidden crates must not change the order of the others.

@@ -1,4 +1,4 @@
-//! [`Cluster`]: the handle the server holds. Most of its queries are in `read/`.
+//! [`Cluster`]: the handle the server holds. Its queries are in `read/`, except for those that need no check.
 
 mod accounts;
 mod downloads;
@@ -23,6 +23,7 @@ use crate::api::{
 };
 use crate::node::gauges::Gauges;
 use crate::node::{Node, storage};
+use crate::read::ReadView;
 
 /// One node of a cluster. Cheap to clone.
 ///
@@ -37,6 +38,11 @@ impl Cluster {
     /// soon as the node is running. It may still be joining or catching up; see `readiness`.
     pub fn start(options: NodeOptions) -> BoxFuture<'static, Result<Cluster, StartError>> {
         async move { Ok(Cluster { node: Node::start(options).await? }) }.boxed()
+    }
+
+    /// Returns the queries about the projections. They check that this node has caught up.
+    pub fn read(&self) -> ReadView<'_> {
+        ReadView::new(&self.node)
     }
 
     /// Executes a command on the leader. While there is no leader, the command waits until `deadline`. After success, the events are
@@ -142,21 +148,6 @@ impl Cluster {
     #[cfg(feature = "simulation")]
     pub(crate) fn of(node: Arc<Node>) -> Cluster {
         Cluster { node }
-    }
-
-    /// Returns what was found on this node. Before the node has caught up once, something that is missing may exist on others, so this is
-    /// an error.
-    pub(crate) fn found<T>(&self, found: Option<T>) -> Result<Option<T>, ReadError> {
-        if found.is_some() || self.node.serving().has_complete_data() {
-            Ok(found)
-        } else {
-            Err(ReadError::NotReady)
-        }
-    }
-
-    /// For lists, which could be incomplete before. After the loss of a quorum, no node has a longer one.
-    pub fn must_have_caught_up(&self) -> Result<(), ReadError> {
-        if self.node.serving().has_complete_lists() { Ok(()) } else { Err(ReadError::NotReady) }
     }
 }
 

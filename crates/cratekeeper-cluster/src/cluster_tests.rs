@@ -402,7 +402,8 @@ async fn a_node_that_has_not_caught_up_returns_no_incomplete_lists() {
     let place = Place::for_nodes(2);
     let nodes = place.start_all().await;
     let everyone = Visibility::new(nodes[0].access(), None);
-    let all = |node: &Cluster| node.search(&SearchQuery::parse(""), 0, 10, &everyone).map(drop);
+    let all =
+        |node: &Cluster| node.read().search(&SearchQuery::parse(""), 0, 10, &everyone).map(drop);
     all(&nodes[0]).expect("it has caught up");
     for node in nodes {
         node.shutdown().await;
@@ -411,7 +412,7 @@ async fn a_node_that_has_not_caught_up_returns_no_incomplete_lists() {
     // It needs the other voter for that.
     let node = Cluster::start(place.options(0)).await.expect("starts");
     assert!(matches!(all(&node), Err(ReadError::NotReady)));
-    let accounts = node.accounts(None, 10);
+    let accounts = node.read().accounts(None, 10);
     assert!(matches!(accounts, Err(ReadError::NotReady)));
 }
 
@@ -436,7 +437,7 @@ async fn a_secret_is_unknown_until_its_account_or_session_is_known() {
     let place = Place::for_nodes(1);
     let node = place.start(0).await;
     create_account(&node, "alice").await.expect("created");
-    let alice = node.account(&login("alice")).expect("reads");
+    let alice = node.read().account(&login("alice")).expect("reads");
     assert!(alice.is_some_and(|alice| alice.tokens.is_empty()));
 
     // This is the state after apply has written the row, and before it reports that the account or the session has changed.
@@ -452,7 +453,7 @@ async fn a_secret_is_unknown_until_its_account_or_session_is_known() {
         let mut staged = StagedWrites::new(&live);
         staged.put(Family::Tokens, &hash.0, row.encode_to_vec());
         staged.write().expect("writes");
-        assert!(node.token(&hash).expect("reads").is_none());
+        assert!(node.read().token(&hash).expect("reads").is_none());
     }
 }
 
@@ -757,7 +758,7 @@ async fn each_mirrored_crate_has_its_own_uses() {
     });
     let command = RecordUses(used.to_vec());
     execute(&node, command, 1).await.expect("recorded");
-    assert_eq!(node.uses(&mirrored()).expect("reads").len(), 1);
-    let crates = node.used_crates().expect("reads");
+    assert_eq!(node.read().uses(&mirrored()).expect("reads").len(), 1);
+    let crates = node.read().used_crates().expect("reads");
     assert_eq!(crates, used.map(|used| used.krate));
 }

@@ -85,7 +85,7 @@ async fn a_push_is_decided_again_if_a_part_was_removed() {
     change(&cluster, ImageChange::RemoveTag { tag: tag.clone() }).await;
     let retried = node.execute_here(&request, 0, deadline).await;
     assert_eq!(retried.expect("was pushed before"), pushed);
-    let found = cluster.image_tag(&image("api"), &tag);
+    let found = cluster.read().image_tag(&image("api"), &tag);
     assert_eq!(found.expect("reads"), None);
 }
 
@@ -167,7 +167,7 @@ async fn only_readers_of_an_image_can_mount_its_blobs() {
     assert_eq!(refusal("secret/api").await, refusal("secret/other").await);
     let mounted = execute(&node, &alice, mount("secret/api", "alice/api")).await;
     mounted.expect("she owns it");
-    let images = node.images_with_blob(&BLOB, 10).expect("reads");
+    let images = node.read().images_with_blob(&BLOB, 10).expect("reads");
     let expected = ["alice/api", "bob/first", "secret/api"].map(image);
     assert_eq!(images, expected);
 }

@@ -61,6 +61,7 @@ pub use node::startup::restore::{has_node, restore, was_interrupted};
 pub use node::startup::volume::needs_another_volume;
 pub use peer::check_peer_certificate;
 pub use serving::{Admission, BuildOutlook, Reason, RequestKind};
+pub use read::ReadView;
 
 /// Release of this node, as reported to other nodes.
 pub const RELEASE: &str = env!("CARGO_PKG_VERSION");

@@ -1,4 +1,4 @@
-//! Queries about the projections, by topic.
+//! Queries about the projections, by topic. `view.rs` has their checks that the node has caught up.
 
 mod access;
 mod accounts;
@@ -15,3 +15,6 @@ mod search;
 mod usage;
 mod version_changes;
 mod version_log;
+mod view;
+
+pub use view::ReadView;

@@ -31,7 +31,7 @@ async fn a_node_reads_the_version_log_after_its_start() {
     let node = place.start(0).await;
     let name = CanonicalName::parse("gears").expect("a name");
     let version = Version::parse("1.0.0").expect("a version");
-    let entry = node.log_entry(&name, &version).expect("reads");
+    let entry = node.read().log_entry(&name, &version).expect("reads");
     let entry = entry.expect("the version is published");
     assert_eq!(entry.by.as_deref(), Some("admin"));
     // No client asks for the log.

@@ -97,7 +97,8 @@ impl LastUses {
             if rules.ignore_downloads_by.contains(login) || day < self.known_since {
                 continue;
             }
-            let created_ms = cluster.account(login).map_or(Some(0), |it| Some(it?.created_at_ms));
+            let created_ms =
+                cluster.read().account(login).map_or(Some(0), |it| Some(it?.created_at_ms));
             if created_ms.is_some_and(|at_ms| at_ms <= until_ms) {
                 (self.known_since, self.gap) = (day, UseGap::AccountNoLongerIgnored);
             }

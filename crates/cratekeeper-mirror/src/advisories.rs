@@ -52,7 +52,7 @@ impl RustSec {
 
     /// Returns when advisories were last recorded, as far as this node knows.
     pub(crate) fn changed_ms(&self) -> Option<u64> {
-        self.cluster.policy().ok()?.advisories_changed_ms
+        self.cluster.read().policy().ok()?.advisories_changed_ms
     }
 
     /// Returns only if there is no source.
@@ -66,7 +66,7 @@ impl RustSec {
     /// The leader may not have a source yet, while the nodes are restarted with one. So every node can record the first advisories. A node
     /// can lead before it has caught up, and an attempt would then fail.
     fn may_record(&self) -> bool {
-        self.cluster.policy().is_ok() && (self.cluster.is_leader() || self.is_awaited())
+        self.cluster.read().policy().is_ok() && (self.cluster.is_leader() || self.is_awaited())
     }
 
     /// Records how the source has changed. The error is a message for the operator.
@@ -75,7 +75,7 @@ impl RustSec {
         source: &AdvisorySource,
         missing: &mut BTreeSet<String>,
     ) -> Result<(), String> {
-        let policy = self.cluster.policy().map_err(|error| with_causes(&error))?;
+        let policy = self.cluster.read().policy().map_err(|error| with_causes(&error))?;
         // Until this node has read the source, the metric shows how old the recorded advisories can be.
         measure(policy.advisories_changed_ms.unwrap_or(0));
         let list = source.read().await.map_err(|fault| with_causes(&fault))?;

@@ -225,7 +225,7 @@ impl Fetcher {
     async fn is_replaced(&self, tarball: &MirroredTarball, received: Checksum) -> bool {
         let (cluster, tarball) = (self.cluster.clone(), tarball.clone());
         let reading = spawn_blocking(move || {
-            let krate = cluster.upstream_crate(&tarball.krate).ok()??;
+            let krate = cluster.read().upstream_crate(&tarball.krate).ok()??;
             let refused = krate.versions.get(&tarball.version)?.refused.as_ref()?;
             Some(refused.checksum == received)
         });

@@ -222,7 +222,7 @@ impl IndexReader {
             None => Ok(Vec::new()),
         };
         let lines = lines.map_err(|rejection| unusable(&self.measures, krate, &rejection))?;
-        let known = self.cluster.upstream_crate(krate);
+        let known = self.cluster.read().upstream_crate(krate);
         let known = known.map_err(|error| failed(krate, &with_causes(&error)))?;
         let known = known.unwrap_or_default();
         let changes = known.changes(&lines, &BTreeSet::new());
@@ -297,24 +297,24 @@ impl IndexReader {
 /// claimed or published here. Reading limits do not matter, because hidden names stay private, too.
 pub fn is_private(cluster: &Cluster, krate: &UpstreamCrateId) -> Result<bool, ReadError> {
     let is_published = match krate.own_name() {
-        Some(name) => cluster.has_versions(&name)?,
+        Some(name) => cluster.read().has_versions(&name)?,
         None => false,
     };
-    let policy = cluster.policy()?;
+    let policy = cluster.read().policy()?;
     Ok(policy.keeps_private(krate, is_published, cluster.time_ms()) || is_reserved(cluster, krate)?)
 }
 
 /// Returns whether a name is ours without a version: a namespace contains it, or its crate was removed and the name not given back.
 pub fn is_reserved(cluster: &Cluster, krate: &UpstreamCrateId) -> Result<bool, ReadError> {
-    let (access, policy, now_ms) = (cluster.access(), cluster.policy()?, cluster.time_ms());
+    let (access, policy, now_ms) = (cluster.access(), cluster.read().policy()?, cluster.time_ms());
     if access.reserves_crate(krate, &policy, now_ms) {
         return Ok(true);
     }
     let Some(name) = krate.own_name() else {
         return Ok(false);
     };
-    Ok(cluster.has_crate(&name)?
-        && !cluster.has_versions(&name)?
+    Ok(cluster.read().has_crate(&name)?
+        && !cluster.read().has_versions(&name)?
         && !access.leaves_to_public(&name.id(), &policy, true, false)
         && policy.keeps_private(krate, true, now_ms))
 }
@@ -322,7 +322,7 @@ pub fn is_reserved(cluster: &Cluster, krate: &UpstreamCrateId) -> Result<bool, R
 /// Returns whether no client gets the tarballs of a recorded crate, because its name is reserved and no build has used it. Its index file stays,
 /// because a lock file also names the crates of other platforms. This can block for a moment.
 pub fn is_withheld(cluster: &Cluster, krate: &UpstreamCrateId) -> Result<bool, ReadError> {
-    Ok(is_reserved(cluster, krate)? && cluster.uses(krate)?.is_empty())
+    Ok(is_reserved(cluster, krate)? && cluster.read().uses(krate)?.is_empty())
 }
 
 /// The upstream has answered, but its answer breaks a rule.

@@ -34,7 +34,7 @@ impl Fetcher {
     pub(super) async fn read_stored_license(&self, tarball: &MirroredTarball) -> bool {
         // The copy can be that of our own crate with this name. Then only the upstream can show that it has the same tarball.
         let own_name = tarball.krate.own_name();
-        if own_name.is_some_and(|name| !matches!(self.cluster.has_crate(&name), Ok(false))) {
+        if own_name.is_some_and(|name| !matches!(self.cluster.read().has_crate(&name), Ok(false))) {
             return false;
         }
         let stored = match self.copy(tarball).await {

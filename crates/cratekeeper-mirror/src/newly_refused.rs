@@ -19,10 +19,10 @@ pub(crate) fn newly_refused(
     listed_max: usize,
 ) -> Result<ReplayReport, ReadError> {
     let mut replayed = ReplayReport { refused: Vec::new(), total: 0, past: None };
-    let crates = cluster.used_crates()?;
+    let crates = cluster.read().used_crates()?;
     for krate in crates.iter().filter(|it| includes(patterns, it) && current.differs_about(new, it))
     {
-        let Some(recorded) = cluster.upstream_crate(krate)? else {
+        let Some(recorded) = cluster.read().upstream_crate(krate)? else {
             continue;
         };
         let before = denied(krate, &recorded, current, now_ms);
@@ -31,7 +31,7 @@ pub(crate) fn newly_refused(
         if after.is_empty() {
             continue;
         }
-        let (uses, name) = (cluster.uses(krate)?, recorded.name().unwrap_or_default());
+        let (uses, name) = (cluster.read().uses(krate)?, recorded.name().unwrap_or_default());
         after.retain(|version, _| uses.iter().any(|first| first.version == **version));
         replayed.total += after.len();
         for (version, rule) in after.iter().take(listed_max - replayed.refused.len()) {
@@ -44,7 +44,7 @@ pub(crate) fn newly_refused(
 /// Returns the versions in use that only the advisories of OSV deny, so that no event of the policy reports them. Keys such as
 /// `crates-io/evil@1.0.0 (malware)` stand for them and their rules among the reported findings.
 pub fn refused_by_osv(cluster: &Cluster) -> Result<Vec<String>, ReadError> {
-    let policy = cluster.policy()?;
+    let policy = cluster.read().policy()?;
     let mut without = Policy::clone(&policy);
     without.advisories.set_osv(PublicAdvisories::default());
 
@@ -54,7 +54,7 @@ pub fn refused_by_osv(cluster: &Cluster) -> Result<Vec<String>, ReadError> {
 
 /// Leaves out the versions whose refusal was reported because of OSV, before RustSec had the advisory or its alias.
 pub fn omit_reported_by_osv(cluster: &Cluster, report: &mut ReplayReport) -> Result<(), ReadError> {
-    let known = cluster.reported_findings()?;
+    let known = cluster.read().reported_findings()?;
     report.total -= report.refused.extract_if(.., |it| known.advisories.contains(&key(it))).count();
     Ok(())
 }
@@ -72,7 +72,7 @@ pub fn reported_by_osv(
     let mut refused = Vec::new();
     let reported = keys.iter().filter_map(|key| parse_key(key));
     for (krate, texts) in reported.filter(|(krate, _)| includes(patterns, krate)) {
-        refused.push(with_users(&krate, texts, &cluster.uses(&krate)?));
+        refused.push(with_users(&krate, texts, &cluster.read().uses(&krate)?));
     }
     Ok(ReplayReport { total: refused.len(), refused, past: None })
 }

@@ -42,7 +42,7 @@ impl PastPolicy {
         *self.start.lock() = (position, Arc::clone(&before));
 
         // They follow from the mirrored crates, and not from these events.
-        let current = cluster.policy()?;
+        let current = cluster.read().policy()?;
         Ok([before, policy_of(&state)].map(|mut policy| {
             let parts = &mut Arc::make_mut(&mut policy).parts_of_fixes;
             parts.clone_from(&current.parts_of_fixes);

@@ -46,7 +46,7 @@ pub async fn has_license(cluster: &Cluster, tarball: &MirroredTarball) -> Result
     let (cluster, tarball) = (cluster.clone(), tarball.clone());
     // The fold of a large crate takes a moment.
     spawn_blocking(move || {
-        let recorded = cluster.upstream_crate(&tarball.krate)?.unwrap_or_default();
+        let recorded = cluster.read().upstream_crate(&tarball.krate)?.unwrap_or_default();
         let known = recorded.versions.get(&tarball.version);
         Ok(known.is_some_and(|known| {
             known.line.checksum == tarball.checksum && known.license.is_some()

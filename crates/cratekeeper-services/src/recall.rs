@@ -115,7 +115,7 @@ async fn examine(
 ) -> Result<Answer, RecallError> {
     let app = &shared;
     let (nodes, is_current) = ask_nodes(app).await?;
-    let lists_revision = app.cluster.sboms_revision()?;
+    let lists_revision = app.cluster.read().sboms_revision()?;
     app.audit.sboms.wait_for_lists(lists_revision).await;
     let mut more_warnings = Vec::from_iter((!is_current).then_some(Warning::NoMajority));
     let mut verdicts = None;

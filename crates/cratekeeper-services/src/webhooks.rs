@@ -123,6 +123,6 @@ impl Webhook {
     }
 
     fn follows(&self, cluster: &Cluster, id: &PackageId) -> Result<bool, ReadError> {
-        Ok(self.owners.is_empty() || !self.owners.is_disjoint(&cluster.owners(id)?))
+        Ok(self.owners.is_empty() || !self.owners.is_disjoint(&cluster.read().owners(id)?))
     }
 }

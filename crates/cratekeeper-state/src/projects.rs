@@ -134,7 +134,7 @@ fn job_of(
     Ok(job.source.map(|source| (url, source)))
 }
 
-/// See `Cluster::visit_releases`. Returns false if rows are missing.
+/// See `ReadView::visit_releases`. Returns false if rows are missing.
 pub fn visit_releases(
     database: &Database,
     since_ms: u64,

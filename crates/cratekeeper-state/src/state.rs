@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use cratekeeper_domain::{
     Access, Account, Audit, CanonicalName, Login, PackageId, PackagePart, PublicAdvisories,
-    Session, SessionId, Storage, StreamId, StreamState, UpstreamCrateId, Visibility,
+    Session, SessionId, Storage, StreamId, StreamState, UpstreamCrate, UpstreamCrateId, Visibility,
 };
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -181,6 +181,18 @@ impl State {
         krate: &UpstreamCrateId,
     ) -> Result<Option<usize>, StorageError> {
         lines_bytes(&self.live(), krate)
+    }
+
+    /// Returns everything that is recorded about a mirrored crate. Reads its events each time.
+    pub fn upstream_crate(
+        &self,
+        krate: &UpstreamCrateId,
+    ) -> Result<Option<UpstreamCrate>, StorageError> {
+        let folded = self.folded(&StreamId::Upstream(krate.clone()))?;
+        match Arc::unwrap_or_clone(folded.state) {
+            StreamState::Upstream(krate) => Ok(krate),
+            _ => Ok(None),
+        }
     }
 
     /// Returns the state of a stream. A package that is not a crate may lack its versions; see [`State::package`].

@@ -52,7 +52,7 @@ impl Administrators {
         let mut named = Vec::new();
         for login in logins.iter() {
             // Someone who has lost the role since the search is not named any more.
-            let account = visit.app.cluster.account(login)?;
+            let account = visit.app.cluster.read().account(login)?;
             if let Some(account) = account.filter(|it| can_invite(&visit.app, it, now_ms)) {
                 let name = account.name.clone().filter(|name| !name.is_empty());
                 named.push(Administrator { login: login.clone(), name });
@@ -63,13 +63,13 @@ impl Administrators {
 }
 
 fn search(app: &App, now_ms: u64) -> Result<Vec<Login>, ApiError> {
-    let logins = app.cluster.administrators_ever()?;
+    let logins = app.cluster.read().administrators_ever()?;
     let mut found = Vec::new();
     for login in logins.ok_or_else(not_prepared)? {
         if found.len() == NAMED_MAX {
             break;
         }
-        let account = app.cluster.account(&login)?;
+        let account = app.cluster.read().account(&login)?;
         if account.is_some_and(|it| can_invite(app, &it, now_ms)) {
             found.push(login);
         }

@@ -188,7 +188,7 @@ fn render(app: &App, visibility: &Visibility, subject: &FeedSubject) -> Result<S
     let mut subject = subject.clone();
     let mut changes = Vec::with_capacity(FEED_CHANGES_MAX);
     for recorded in last_changes(app, visibility, &mut subject)? {
-        if let Some(id) = app.cluster.published_id(&recorded.stream)? {
+        if let Some(id) = app.cluster.read().published_id(&recorded.stream)? {
             changes.push((id, recorded));
         }
     }
@@ -214,24 +214,25 @@ fn last_changes(
     let owner = match subject {
         FeedSubject::Package(id) => {
             let published = if cluster.can_see_package(visibility, id)? {
-                cluster.published_id(&id.stream())?
+                cluster.read().published_id(&id.stream())?
             } else {
                 None
             };
             *id = published.ok_or_else(|| no_package(id))?;
-            return Ok(cluster.version_changes(&id.streams(), FEED_CHANGES_MAX, is_news)?);
+            return Ok(cluster.read().version_changes(&id.streams(), FEED_CHANGES_MAX, is_news)?);
         }
         FeedSubject::Owner(owner) => Some(&*owner),
         FeedSubject::Registry => {
             // Much faster than a look at every package.
-            let recent = cluster.recent_version_changes(visibility, FEED_CHANGES_MAX, is_news);
+            let recent =
+                cluster.read().recent_version_changes(visibility, FEED_CHANGES_MAX, is_news);
             if let Some(recent) = recent? {
                 return Ok(recent);
             }
             None
         }
     };
-    let streams = cluster.package_streams(owner, visibility)?;
+    let streams = cluster.read().package_streams(owner, visibility)?;
     let streams = streams.ok_or_else(not_prepared)?;
-    Ok(cluster.version_changes(&streams, FEED_CHANGES_MAX, is_news)?)
+    Ok(cluster.read().version_changes(&streams, FEED_CHANGES_MAX, is_news)?)
 }

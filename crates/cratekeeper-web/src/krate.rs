@@ -115,7 +115,7 @@ impl OpenCrate {
         };
         let missing = || no_version(name, version.unwrap_or_default());
         let shown = &shown.ok_or_else(missing)?.version;
-        let published = app.cluster.version(&krate.name.canonical(), shown)?;
+        let published = app.cluster.read().version(&krate.name.canonical(), shown)?;
         let (version, facts) = published.ok_or_else(missing)?;
         let head = head(app, visibility, &krate, &version, &facts)?;
         Ok(OpenCrate { krate, version, facts, head })
@@ -164,7 +164,7 @@ fn head(
         problems,
         versions: Some(krate.versions.len()),
         dependencies: Some(facts.dependencies.len()),
-        dependents: app.cluster.count_dependents(&krate.name.canonical(), visibility)?,
+        dependents: app.cluster.read().count_dependents(&krate.name.canonical(), visibility)?,
         ..bare_head(app, krate.name.id(), krate.owners.clone())
     })
 }

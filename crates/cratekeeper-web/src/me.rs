@@ -90,7 +90,7 @@ pub(super) async fn account_page(
     let teams: Vec<&TeamName> = access.teams_of(account).collect();
     let a_day_ago = visit.now_ms().saturating_sub(DAY_MS);
     // The page can contain the text of a new token, so it must appear even if this node cannot read sessions now.
-    let sessions = app.cluster.sessions(&account.login, a_day_ago).ok();
+    let sessions = app.cluster.read().sessions(&account.login, a_day_ago).ok();
     let formats = &app.settings.packages.formats;
     let wanted = visit.parameter("format");
     let wanted = wanted.and_then(|format| Format::named(&format));

@@ -116,7 +116,7 @@ async fn packages(
         .read(move |app, _| {
             let row = |package: &PackageOverview| {
                 let id = PackageId::parse(&package.package)?;
-                let mut owners = Vec::from_iter(app.cluster.owners(&id)?);
+                let mut owners = Vec::from_iter(app.cluster.read().owners(&id)?);
                 owners.retain(|owner| sees_people || matches!(owner, Owner::Team(_)));
                 let mut problems = verdicts.problems(&id)?;
                 problems.sort_by_key(|problem| problem.fault.kind() != kind);

@@ -120,7 +120,7 @@ fn rows(app: &App, access: &Access, owners: Vec<Owner>) -> Result<Vec<OwnerRow>,
     let mut rows = Vec::with_capacity(owners.len());
     for owner in owners {
         let (name, disabled) = match &owner {
-            Owner::Account(login) => match app.cluster.account(login)? {
+            Owner::Account(login) => match app.cluster.read().account(login)? {
                 Some(account) => (shown_name(app, &account), account.disabled),
                 None => (None, false),
             },

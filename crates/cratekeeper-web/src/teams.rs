@@ -63,7 +63,7 @@ fn members(visit: &Visit, team: &Team, skip: usize) -> Result<Vec<Member>, ApiEr
     let logins = team.members.keys().skip(skip).take(MEMBERS_PER_PAGE);
     let mut members = Vec::with_capacity(logins.len());
     for login in logins {
-        let account = visit.app.cluster.account(login)?;
+        let account = visit.app.cluster.read().account(login)?;
         members.push(Member {
             login: login.clone(),
             name: account.and_then(|account| shown_name(&visit.app, &account)),

@@ -41,7 +41,7 @@ async fn create_token(visit: &Visit, form: Form) -> Result<Response, ApiError> {
     let command = issue_token(caller, &form, &text, expires_at_ms)?;
     caller.execute(command).await.map_err(explain_repetition)?;
     // The list should contain the new token. But even if this node cannot read it now, the page must show the text.
-    let account = visit.app.cluster.account(&caller.account.login);
+    let account = visit.app.cluster.read().account(&caller.account.login);
     let account = account.ok().flatten();
     let account = account.unwrap_or_else(|| Arc::clone(&caller.account));
     let outcome = TokenOutcome::Created {

@@ -23,7 +23,7 @@ async fn page(visit: &Visit, login: &str) -> Result<String, ApiError> {
     let is_admin = visitor.is_some_and(|visitor| visitor.require(Scope::Admin, None).is_ok());
     let access = visit.app.cluster.access();
     let is_listed = access.teams.values().any(|it| it.members.contains_key(&login));
-    let account = visit.app.cluster.account(&login)?;
+    let account = visit.app.cluster.read().account(&login)?;
     if is_admin && account.is_none() {
         return Err(ApiError::missing(format!("there is no account `{login}`")));
     }

@@ -1,4 +1,4 @@
-//! Whether this node knows the tokens, its cache of jobs, and the proofs in cookies.
+//! This node's cache of jobs, and the proofs in cookies.
 
 use cratekeeper_domain::TokenHash;
 

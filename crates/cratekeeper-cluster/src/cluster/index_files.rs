@@ -30,7 +30,7 @@ impl Cluster {
         self.node.index_file_at_once(lower_name, known_position)
     }
 
-    /// Like [`Cluster::tarball`], but never reads the database. `None` only means that there is no immediate answer.
+    /// Like `ReadView::tarball`, but never reads the database. `None` only means that there is no immediate answer.
     pub fn tarball_at_once(&self, name: &CanonicalName, version: &Version) -> Option<TarballEntry> {
         self.node.state().cached_tarball(name, version)
     }

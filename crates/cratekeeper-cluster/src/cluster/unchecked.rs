@@ -7,11 +7,11 @@ use cratekeeper_domain::{
     ManifestBlock, PackageId, PublicAdvisories, PublicId, Storage, StreamId, StreamState,
     UpstreamCrateId, UpstreamName, UpstreamVersion, Visibility,
 };
-use cratekeeper_state::{image_blocks, queries};
+use cratekeeper_state::{image_blocks, queries, usage};
 use cratekeeper_wire::LogEntry;
 
 use super::Cluster;
-use crate::api::{ReadError, VersionSummary};
+use crate::api::{MirroredTarball, ReadError, VersionSummary};
 
 /// Rules for an item that another query finds. Such an item is served before the node has caught up, so these must answer, too.
 impl Cluster {
@@ -66,7 +66,7 @@ impl Cluster {
     /// Returns whether audits need the advisories of an ecosystem. The lock files in crates are lists that no event names.
     pub fn is_audited(&self, ecosystem: Ecosystem) -> bool {
         self.audit().ecosystems.contains(&ecosystem)
-            || (ecosystem == Format::Crate.into() && self.has_crates())
+            || (ecosystem == Format::Crate.into() && self.read().has_crates())
     }
 }
 
@@ -90,7 +90,7 @@ impl Cluster {
         log.number_of(entry.sequence)
     }
 
-    /// Adds OSV's advisories about crates to [`Cluster::policy`] and to the index files of this node, unless it has later ones.
+    /// Adds OSV's advisories about crates to `ReadView::policy` and to the index files of this node, unless it has later ones.
     pub fn set_osv_advisories(&self, list: &PublicAdvisories) {
         self.node.state().set_osv_advisories(list);
     }
@@ -118,15 +118,20 @@ impl Cluster {
         upstream: &UpstreamName,
         visit: &mut dyn FnMut(&UpstreamCrateId, &UpstreamVersion),
     ) -> Result<(), ReadError> {
-        let crates = queries::recorded_crates(&self.node.state().live())?;
+        let state = self.node.state();
+        let crates = queries::recorded_crates(&state.live())?;
         for id in crates.iter().filter(|id| id.upstream() == upstream) {
-            let versions = self.upstream_crate(id)?.unwrap_or_default().versions;
+            let versions = state.upstream_crate(id)?.unwrap_or_default().versions;
             versions.values().filter(|it| it.license.is_some()).for_each(|it| visit(id, it));
         }
         Ok(())
     }
 
-    /// Also answers before this node has caught up.
+    /// Like `ReadView::mirrored_tarballs`, as far as this node knows them.
+    pub fn known_mirrored_tarballs(&self) -> Result<Vec<MirroredTarball>, ReadError> {
+        Ok(usage::queries::tarballs(&self.node.state().live())?)
+    }
+
     pub fn has_imported_bundles(&self) -> Result<bool, ReadError> {
         let folded = self.node.state().folded(&StreamId::Policy)?;
         Ok(matches!(&*folded.state, StreamState::Policy(policy) if policy.has_imported_bundles()))

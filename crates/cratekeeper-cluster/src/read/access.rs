@@ -1,4 +1,4 @@
-//! Queries about sign-in, teams, trusted pipelines and reading limits.
+//! Queries about sign-in, administrators and owners.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,23 +8,24 @@ use cratekeeper_domain::{
 };
 use cratekeeper_state::{administrators, queries};
 
-use crate::Cluster;
+use super::ReadView;
 use crate::api::ReadError;
 
-impl Cluster {
+impl ReadView<'_> {
     /// Returns the account to which an identity was linked last. It counts only while the account has this identity.
     pub fn linked_account(&self, identity: &IdentityHash) -> Result<Option<Login>, ReadError> {
-        let folded = self.node.state().folded(&StreamId::Identity(*identity))?;
-        match &*folded.state {
-            StreamState::Identity(login) => self.found(login.clone()),
-            _ => self.found(None),
-        }
+        self.find(|state| {
+            let folded = state.folded(&StreamId::Identity(*identity))?;
+            Ok(match &*folded.state {
+                StreamState::Identity(login) => login.clone(),
+                _ => None,
+            })
+        })
     }
 
     /// Returns the accounts that are administrators or have ever been, in order. `None` while this node still adds missing rows.
     pub fn administrators_ever(&self) -> Result<Option<Vec<Login>>, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(administrators::logins(&self.node.state().live())?)
+        Ok(administrators::logins(&self.complete_state()?.live())?)
     }
 
     /// Also returns a session that has ended.
@@ -33,25 +34,26 @@ impl Cluster {
         login: &Login,
         session: &SessionId,
     ) -> Result<Option<Arc<Session>>, ReadError> {
-        self.found(self.node.state().session(login, session)?)
+        self.find(|state| state.session(login, session))
     }
 
     /// Returns the sessions of an account that have begun since then, in order. Blocks for a moment if there are thousands.
     pub fn sessions(&self, login: &Login, since_ms: u64) -> Result<Vec<Arc<Session>>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         Ok(queries::sessions(&live, login, since_ms)?)
     }
 
     /// Returns the owners of a package of any format. There are none if it does not exist. Ignores reading limits.
     pub fn owners(&self, id: &PackageId) -> Result<BTreeSet<Owner>, ReadError> {
-        let folded = self.node.state().folded(&id.stream())?;
-        let owners = match &*folded.state {
-            StreamState::Crate(Some(krate)) => Some(krate.ownership.owners.clone()),
-            StreamState::Package(Some(package)) => Some(package.ownership.owners.clone()),
-            _ => None,
-        };
-        Ok(self.found(owners)?.unwrap_or_default())
+        let owners = self.find(|state| {
+            let folded = state.folded(&id.stream())?;
+            Ok(match &*folded.state {
+                StreamState::Crate(Some(krate)) => Some(krate.ownership.owners.clone()),
+                StreamState::Package(Some(package)) => Some(package.ownership.owners.clone()),
+                _ => None,
+            })
+        })?;
+        Ok(owners.unwrap_or_default())
     }
 }
 

@@ -3,13 +3,12 @@
 use cratekeeper_domain::StreamId;
 use cratekeeper_state::queries;
 
-use crate::Cluster;
+use super::ReadView;
 use crate::api::ReadError;
 
-impl Cluster {
+impl ReadView<'_> {
     /// Returns the position of the newest event in a stream, as applied on this node. 0 if there is none.
     pub fn position(&self, stream: &StreamId) -> Result<u64, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(queries::position(&self.node.state().live(), stream)?)
+        Ok(queries::position(&self.complete_state()?.live(), stream)?)
     }
 }

@@ -1,4 +1,4 @@
-//! Queries about what images contain. What is missing here may still be on its way to this node, so only an answer after [`Cluster::barrier`] is
+//! Queries about what images contain. What is missing here may still be on its way to this node, so only an answer after `Cluster::barrier` is
 //! final.
 
 use cratekeeper_domain::{
@@ -6,13 +6,14 @@ use cratekeeper_domain::{
 };
 use cratekeeper_state::image_queries;
 
-use crate::Cluster;
+use super::ReadView;
 use crate::api::ReadError;
 
-impl Cluster {
+impl ReadView<'_> {
     pub fn image_tag(&self, image: &ImageName, tag: &Tag) -> Result<Option<StoredTag>, ReadError> {
-        let tag = image_queries::tag(&self.node.state().live(), image, tag)?;
-        self.found(tag.filter(|tag| !tag.removed))
+        self.find(|state| {
+            Ok(image_queries::tag(&state.live(), image, tag)?.filter(|it| !it.removed))
+        })
     }
 
     /// Returns what a tag named before it was removed. `None` if it exists, or never did.
@@ -21,8 +22,9 @@ impl Cluster {
         image: &ImageName,
         tag: &Tag,
     ) -> Result<Option<StoredTag>, ReadError> {
-        let tag = image_queries::tag(&self.node.state().live(), image, tag)?;
-        self.found(tag.filter(|tag| tag.removed))
+        self.find(
+            |state| Ok(image_queries::tag(&state.live(), image, tag)?.filter(|it| it.removed)),
+        )
     }
 
     pub fn image_manifest(
@@ -30,19 +32,16 @@ impl Cluster {
         image: &ImageName,
         digest: &ContentDigest,
     ) -> Result<Option<StoredManifest>, ReadError> {
-        let live = self.node.state().live();
-        self.found(image_queries::manifest(&live, image, digest)?)
+        self.find(|state| image_queries::manifest(&state.live(), image, digest))
     }
 
-    /// Cheaper than [`Cluster::image_manifest`], because it reads no event.
+    /// Cheaper than [`ReadView::image_manifest`], because it reads no event.
     pub fn has_image_manifest(
         &self,
         image: &ImageName,
         digest: &ContentDigest,
     ) -> Result<bool, ReadError> {
-        let live = self.node.state().live();
-        let row = self.found(image_queries::manifest_row(&live, image, digest)?)?;
-        Ok(row.is_some())
+        Ok(self.find(|state| image_queries::manifest_row(&state.live(), image, digest))?.is_some())
     }
 
     /// Also returns a blob that clients may not name any more. See [`StoredBlob::is_offered`].
@@ -51,8 +50,7 @@ impl Cluster {
         image: &ImageName,
         digest: &ContentDigest,
     ) -> Result<Option<StoredBlob>, ReadError> {
-        let live = self.node.state().live();
-        self.found(image_queries::blob(&live, image, digest)?)
+        self.find(|state| image_queries::blob(&state.live(), image, digest))
     }
 
     /// Returns the first images that have a blob, in order. The client may not be able to see them.
@@ -61,8 +59,7 @@ impl Cluster {
         digest: &ContentDigest,
         limit: usize,
     ) -> Result<Vec<ImageName>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         Ok(image_queries::images_with_blob(&live, digest, limit)?)
     }
 
@@ -73,8 +70,7 @@ impl Cluster {
         after: Option<&Tag>,
         limit: usize,
     ) -> Result<Vec<(Tag, StoredTag)>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         Ok(image_queries::tags(&live, image, after, limit)?)
     }
 
@@ -86,8 +82,7 @@ impl Cluster {
         before: Option<&Tag>,
         limit: usize,
     ) -> Result<Vec<(Tag, StoredTag)>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         Ok(image_queries::newest_tags(&live, image, before, limit)?)
     }
 
@@ -98,8 +93,7 @@ impl Cluster {
         manifest: &ContentDigest,
         limit: usize,
     ) -> Result<Vec<(Tag, StoredTag)>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         let mut tags = Vec::new();
         for tag in image_queries::tags_of(&live, image, manifest, limit)? {
             // It may name another manifest by now.
@@ -117,8 +111,7 @@ impl Cluster {
         after: Option<&ContentDigest>,
         limit: usize,
     ) -> Result<Vec<StoredManifest>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         Ok(image_queries::manifests(&live, image, after, limit)?)
     }
 
@@ -130,8 +123,7 @@ impl Cluster {
         after: Option<&ContentDigest>,
         limit: usize,
     ) -> Result<Vec<StoredManifest>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         let referrers = image_queries::referrers(&live, image, subject, after, limit);
         Ok(referrers?)
     }
@@ -142,8 +134,9 @@ impl Cluster {
         first_part: &str,
         is_meant: impl Fn(&PackageId) -> Result<bool, ReadError>,
     ) -> Result<bool, ReadError> {
-        self.must_have_caught_up()?;
-        image_queries::any_below(&self.node.state().live(), first_part, |it| is_meant(&it.id()))
+        image_queries::any_below(&self.complete_state()?.live(), first_part, |it| {
+            is_meant(&it.id())
+        })
     }
 
     /// Returns the next images that have a manifest and that the client can see, in order.
@@ -153,8 +146,7 @@ impl Cluster {
         limit: usize,
         visibility: &Visibility,
     ) -> Result<Vec<ImageName>, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
+        let state = self.complete_state()?;
         let is_visible = |image: &ImageName| state.can_see_package(visibility, &image.id());
         let images = image_queries::images(&state.live(), after, limit, is_visible);
         Ok(images?)
@@ -166,14 +158,12 @@ impl Cluster {
         now_ms: u64,
         limit: usize,
     ) -> Result<Vec<(ImageName, Vec<ContentDigest>)>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         Ok(image_queries::unused_blobs(&live, now_ms, limit)?)
     }
 
     /// Returns the size of all blobs of images in the store. This looks at all blobs, so it blocks for a while.
     pub fn image_blob_bytes(&self) -> Result<u64, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(image_queries::blob_bytes(&self.node.state().live())?)
+        Ok(image_queries::blob_bytes(&self.complete_state()?.live())?)
     }
 }

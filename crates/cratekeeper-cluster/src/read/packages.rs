@@ -1,4 +1,4 @@
-//! Queries about packages of all formats. What is missing here may still be on its way to this node, so only an answer after [`Cluster::barrier`] is
+//! Queries about packages of all formats. What is missing here may still be on its way to this node, so only an answer after `Cluster::barrier` is
 //! final.
 
 use std::collections::BTreeSet;
@@ -9,43 +9,42 @@ use cratekeeper_domain::{
 };
 use cratekeeper_state::{crate_as_package, named_objects, package_search};
 
-use crate::Cluster;
+use super::ReadView;
 use crate::api::{NewestVersion, ReadError};
 
-impl Cluster {
+impl ReadView<'_> {
     /// Returns a package of any format, which takes as long as it has files. A crate has one file for each version.
     pub fn package(&self, id: &PackageId) -> Result<Option<Arc<Package>>, ReadError> {
         self.package_parts(id, &[PackagePart::Everything])
     }
 
-    /// Like [`Cluster::package`], but may leave out all versions and files except these parts.
+    /// Like [`ReadView::package`], but may leave out all versions and files except these parts.
     pub fn package_parts(
         &self,
         id: &PackageId,
         parts: &[PackagePart<'_>],
     ) -> Result<Option<Arc<Package>>, ReadError> {
-        let folded = self.node.state().package(id, parts)?;
-        match &*folded.state {
-            StreamState::Crate(Some(krate)) => {
-                let live = self.node.state().live();
-                let package = crate_as_package(&live, krate, folded.position)?;
-                self.found(package.map(Arc::new))
+        self.find(|state| {
+            let folded = state.package(id, parts)?;
+            match &*folded.state {
+                StreamState::Crate(Some(krate)) => {
+                    Ok(crate_as_package(&state.live(), krate, folded.position)?.map(Arc::new))
+                }
+                StreamState::Package(package) => Ok(package.clone()),
+                _ => Ok(None),
             }
-            StreamState::Package(package) => self.found(package.clone()),
-            _ => self.found(None),
-        }
+        })
     }
 
     /// Returns the objects of images, of the files of versions that exist or can be restored, of current documentation, and of public files, in order. `None`
     /// while this node still adds missing rows. Looks at all of them, so it blocks for a while.
     pub fn named_objects(&self) -> Result<Option<Vec<ObjectId>>, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(named_objects(&self.node.state().live())?)
+        Ok(named_objects(&self.complete_state()?.live())?)
     }
 
     /// Returns the usable version of a file package that was created last.
     pub fn newest_version(&self, id: &PackageId) -> Result<Option<NewestVersion>, ReadError> {
-        self.found(package_search::newest(&self.node.state().live(), id)?)
+        self.find(|state| package_search::newest(&state.live(), id))
     }
 
     /// Returns all packages of a format that the client can see, in order. `None` while this node still prepares search. Looks at all of them,
@@ -66,16 +65,15 @@ impl Cluster {
         Ok(found)
     }
 
-    /// Like [`Cluster::packages`], but returns only those whose IDs begin with `prefix`, and looks at no others.
+    /// Like [`ReadView::packages`], but returns only those whose IDs begin with `prefix`, and looks at no others.
     pub fn packages_below(
         &self,
         prefix: &str,
         visibility: &Visibility,
     ) -> Result<Option<Vec<PackageId>>, ReadError> {
-        let Some(live) = self.searchable()? else {
+        let Some((state, live)) = self.searchable()? else {
             return Ok(None);
         };
-        let state = self.node.state();
         let is_visible = |id: &PackageId| state.can_see_package(visibility, id);
         Ok(Some(package_search::packages(&live, prefix, is_visible)?))
     }
@@ -86,17 +84,16 @@ impl Cluster {
         prefix: &str,
         is_meant: impl Fn(&PackageId) -> Result<bool, ReadError>,
     ) -> Result<bool, ReadError> {
-        let live = self.searchable()?.ok_or(ReadError::NotReady)?;
+        let (_, live) = self.searchable()?.ok_or(ReadError::NotReady)?;
         package_search::any_package(&live, prefix, is_meant)
     }
 
     /// Returns the packages of all formats that the account or one of its teams owns, in order. `None` while this node still prepares search. Looks at
     /// all packages, so it blocks for a while.
     pub fn packages_of(&self, account: &Account) -> Result<Option<Vec<PackageId>>, ReadError> {
-        let Some(live) = self.searchable()? else {
+        let Some((state, live)) = self.searchable()? else {
             return Ok(None);
         };
-        let state = self.node.state();
         let access = state.access();
         let is_own = |owners: &BTreeSet<Owner>| access.includes(owners, account);
         Ok(Some(package_search::owned(&live, is_own)?))

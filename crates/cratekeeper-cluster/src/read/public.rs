@@ -2,32 +2,40 @@
 
 use std::sync::Arc;
 
-use cratekeeper_domain::{PublicFile, PublicId, PublicPackage, StreamId, StreamState};
+use cratekeeper_domain::{PublicFile, PublicId, StreamId, StreamState};
 use cratekeeper_state::public_queries;
 
-use crate::Cluster;
+use super::ReadView;
 use crate::api::{ReadError, RecordedPublicPackage};
 
-impl Cluster {
+impl ReadView<'_> {
     /// Returns everything that is recorded about a package, which can be nothing. Reads a row for each file.
     pub fn public_package(&self, id: &PublicId) -> Result<RecordedPublicPackage, ReadError> {
-        let folded = self.node.state().folded(&StreamId::Public(id.clone()))?;
-        let package = match Arc::unwrap_or_clone(folded.state) {
-            StreamState::Public(package) => package,
-            _ => PublicPackage::default(),
-        };
-        let sequence = self.known_sequence(folded.sequence)?;
-        Ok(RecordedPublicPackage { package, sequence })
+        let recorded = self.find(|state| {
+            let folded = state.folded(&StreamId::Public(id.clone()))?;
+            let sequence = folded.sequence;
+            Ok(match Arc::unwrap_or_clone(folded.state) {
+                StreamState::Public(package) if 0 < sequence => {
+                    Some(RecordedPublicPackage { package, sequence })
+                }
+                _ => None,
+            })
+        })?;
+        Ok(recorded.unwrap_or_default())
     }
 
-    /// Returns only the sequence of [`Cluster::public_package`], which shows quickly whether the package has changed.
+    /// Returns only the sequence of [`ReadView::public_package`], which shows quickly whether the package has changed.
     pub fn public_sequence(&self, id: &PublicId) -> Result<u64, ReadError> {
-        self.known_sequence(public_queries::sequence(&self.node.state().live(), id)?)
+        let sequence = self.find(|state| {
+            let sequence = public_queries::sequence(&state.live(), id)?;
+            Ok((0 < sequence).then_some(sequence))
+        })?;
+        Ok(sequence.unwrap_or(0))
     }
 
     /// Returns a file if a client has downloaded it. Reads one row.
     pub fn public_file(&self, id: &PublicId, name: &str) -> Result<Option<PublicFile>, ReadError> {
-        self.found(public_queries::file(&self.node.state().live(), id, name)?)
+        self.find(|state| public_queries::file(&state.live(), id, name))
     }
 
     /// Returns whether the upstream has removed a version. Reads one row.
@@ -36,14 +44,15 @@ impl Cluster {
         id: &PublicId,
         version: &str,
     ) -> Result<bool, ReadError> {
-        let is_removed = public_queries::is_removed(&self.node.state().live(), id, version)?;
-        Ok(self.found(is_removed.then_some(()))?.is_some())
+        let removal = self.find(|state| {
+            Ok(public_queries::is_removed(&state.live(), id, version)?.then_some(()))
+        })?;
+        Ok(removal.is_some())
     }
 
     /// Returns all packages about which something is recorded. Blocks for a moment if there are thousands.
     pub fn public_packages(&self) -> Result<Vec<PublicId>, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(public_queries::packages(&self.node.state().live())?)
+        Ok(public_queries::packages(&self.complete_state()?.live())?)
     }
 
     /// Returns the first of them whose names begin with that of `id`, in order. Looks at no others.
@@ -52,7 +61,7 @@ impl Cluster {
         id: &PublicId,
         limit: usize,
     ) -> Result<Vec<PublicId>, ReadError> {
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         Ok(public_queries::packages_beginning(&live, id, limit)?)
     }
 
@@ -62,12 +71,6 @@ impl Cluster {
         after: Option<(&PublicId, &str)>,
         limit: usize,
     ) -> Result<Vec<(PublicId, PublicFile)>, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(public_queries::files(&self.node.state().live(), after, limit)?)
-    }
-
-    /// Fails for a package without events while this node may still lack them.
-    fn known_sequence(&self, sequence: u64) -> Result<u64, ReadError> {
-        Ok(self.found((0 < sequence).then_some(sequence))?.unwrap_or(0))
+        Ok(public_queries::files(&self.complete_state()?.live(), after, limit)?)
     }
 }

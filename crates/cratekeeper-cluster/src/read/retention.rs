@@ -6,28 +6,25 @@ use cratekeeper_domain::{
     ContentDigest, ImageInventory, ImageName, Package, PackageId, ReleaseMarks, RetiredManifest,
     Tag,
 };
-use cratekeeper_state::{image_queries, inventories, release_marks, retired_manifests};
+use cratekeeper_state::{inventories, release_marks, retired_manifests};
 
-use crate::Cluster;
+use super::ReadView;
 use crate::api::ReadError;
 
-impl Cluster {
+impl ReadView<'_> {
     /// Returns all file packages and images in order, including hidden ones. `None` while this node still adds missing rows.
     pub fn package_ids(&self) -> Result<Option<Vec<PackageId>>, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(inventories::package_ids(&self.node.state().live())?)
+        Ok(inventories::package_ids(&self.complete_state()?.live())?)
     }
 
-    /// Returns a file package with all versions, files and keeps, as of one moment. Fails while [`Cluster::package_ids`] returns `None`.
+    /// Returns a file package with all versions, files and keeps, as of one moment. Fails while [`ReadView::package_ids`] returns `None`.
     pub fn package_inventory(&self, id: &PackageId) -> Result<Package, ReadError> {
-        self.must_have_caught_up()?;
-        inventories::package(&self.node.state().live(), id)?.ok_or(ReadError::NotReady)
+        inventories::package(&self.complete_state()?.live(), id)?.ok_or(ReadError::NotReady)
     }
 
-    /// Like [`Cluster::package_inventory`], for an image.
+    /// Like [`ReadView::package_inventory`], for an image.
     pub fn image_inventory(&self, image: &ImageName) -> Result<ImageInventory, ReadError> {
-        self.must_have_caught_up()?;
-        inventories::image(&self.node.state().live(), image)?.ok_or(ReadError::NotReady)
+        inventories::image(&self.complete_state()?.live(), image)?.ok_or(ReadError::NotReady)
     }
 
     /// Returns a manifest that a rule has removed, also after it has expired.
@@ -36,8 +33,7 @@ impl Cluster {
         image: &ImageName,
         digest: &ContentDigest,
     ) -> Result<Option<RetiredManifest>, ReadError> {
-        let live = self.node.state().live();
-        self.found(retired_manifests::find(&live, image, digest)?)
+        self.find(|state| retired_manifests::find(&state.live(), image, digest))
     }
 
     /// Returns the next manifests of an image that can be restored, in order of digest.
@@ -47,26 +43,23 @@ impl Cluster {
         after: Option<&ContentDigest>,
         limit: usize,
     ) -> Result<Vec<RetiredManifest>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         Ok(retired_manifests::list(&live, image, after, limit)?)
     }
 
     /// Returns the marks of a package. Read them after its inventory, so that the positions of the inventory cover them.
     pub fn release_marks(&self, id: &PackageId) -> Result<ReleaseMarks, ReadError> {
-        self.must_have_caught_up()?;
-        release_marks::read(&self.node.state().live(), id)?.ok_or(ReadError::NotReady)
+        release_marks::read(&self.complete_state()?.live(), id)?.ok_or(ReadError::NotReady)
     }
 
     /// Returns the packages of which release 0.5.0 has hidden something.
     pub fn packages_with_hidden_releases(&self) -> Result<BTreeSet<PackageId>, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(inventories::with_hidden(&self.node.state().live())?)
+        Ok(inventories::with_hidden(&self.complete_state()?.live())?)
     }
 
     /// Returns whether any release is marked or hidden.
     pub fn has_pending_deletions(&self) -> Result<bool, ReadError> {
-        let has_marks = release_marks::has_any(&self.node.state().live())?;
+        let has_marks = release_marks::has_any(&self.complete_state()?.live())?;
         Ok(has_marks || !self.packages_with_hidden_releases()?.is_empty())
     }
 
@@ -76,8 +69,7 @@ impl Cluster {
         image: &ImageName,
         tag: &Tag,
     ) -> Result<Option<RetiredManifest>, ReadError> {
-        let known = image_queries::tag(&self.node.state().live(), image, tag)?;
-        let Some(removed) = self.found(known.filter(|it| it.removed))? else {
+        let Some(removed) = self.removed_image_tag(image, tag)? else {
             return Ok(None);
         };
         let retired = self.retired_manifest(image, &removed.digest)?;

@@ -1,4 +1,4 @@
-//! Queries about lists of contents, dismissals and reported findings. They include hidden packages.
+//! Queries about lists of contents and reported findings. They include hidden packages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,14 +8,13 @@ use cratekeeper_domain::{
 };
 use cratekeeper_state::sbom_rows;
 
-use crate::Cluster;
+use super::ReadView;
 use crate::api::ReadError;
 
-impl Cluster {
+impl ReadView<'_> {
     /// Returns the lists of a version as it was published, or of the manifest with this digest.
     pub fn sboms(&self, package: &PackageId, release: &str) -> Result<ReleaseSboms, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         Ok(sbom_rows::of_release(&live, package, release)?)
     }
 
@@ -24,20 +23,17 @@ impl Cluster {
         &self,
         package: &PackageId,
     ) -> Result<BTreeMap<String, ReleaseSboms>, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(sbom_rows::of_package(&self.node.state().live(), package)?)
+        Ok(sbom_rows::of_package(&self.complete_state()?.live(), package)?)
     }
 
     /// Returns the same for all packages, as of one moment. Crates have their canonical name. Blocks for a while.
     pub fn all_sboms(&self) -> Result<Vec<(PackageId, String, ReleaseSboms)>, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(sbom_rows::all(&self.node.state().live())?)
+        Ok(sbom_rows::all(&self.complete_state()?.live())?)
     }
 
     /// Returns the sequence of the last event that has changed any of these. 0 if there has never been a list or a failure. Read it before the lists.
     pub fn sboms_revision(&self) -> Result<u64, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(sbom_rows::revision(&self.node.state().live())?)
+        Ok(sbom_rows::revision(&self.complete_state()?.live())?)
     }
 
     /// Returns false while this node catches up.
@@ -48,8 +44,7 @@ impl Cluster {
 
     /// Returns what webhooks have reported. The first call reads all reports.
     pub fn reported_findings(&self) -> Result<Arc<ReportedFindings>, ReadError> {
-        self.must_have_caught_up()?;
-        let folded = self.node.state().folded(&StreamId::Findings)?;
+        let folded = self.complete_state()?.folded(&StreamId::Findings)?;
         Ok(match &*folded.state {
             StreamState::Findings(reported) => reported.clone(),
             _ => Arc::default(),

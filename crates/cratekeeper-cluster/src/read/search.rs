@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{CanonicalName, SearchQuery, Visibility};
-use cratekeeper_state::{Generation, search};
+use cratekeeper_state::{Generation, State, search};
 
+use super::ReadView;
 use super::access::limited;
-use crate::Cluster;
 use crate::api::{Dependent, FoundCrates, ReadError};
 
-impl Cluster {
-    /// Returns the database for a query that reads the rows of search. `None` while this node still prepares them.
-    pub(super) fn searchable(&self) -> Result<Option<Arc<Generation>>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
-        Ok(search::is_prepared(&live)?.then_some(live))
+impl ReadView<'_> {
+    /// Returns the state and its database for a query that reads the rows of search. `None` while this node still prepares them.
+    pub(super) fn searchable(&self) -> Result<Option<(&State, Arc<Generation>)>, ReadError> {
+        let state = self.complete_state()?;
+        let live = state.live();
+        Ok(search::is_prepared(&live)?.then_some((state, live)))
     }
 
     /// False while this node still prepares search. Until then, it can miss the newest versions of packages.
@@ -31,10 +31,9 @@ impl Cluster {
         limit: usize,
         visibility: &Visibility,
     ) -> Result<Option<FoundCrates>, ReadError> {
-        let Some(live) = self.searchable()? else {
+        let Some((state, live)) = self.searchable()? else {
             return Ok(None);
         };
-        let state = self.node.state();
         let texts = state.search_texts.current(&live)?;
         let found = search::find(&live, &texts, query, skip, limit, limited(visibility))?;
         Ok(Some(found))
@@ -48,10 +47,9 @@ impl Cluster {
         limit: Option<usize>,
         visibility: &Visibility,
     ) -> Result<Option<Vec<Dependent>>, ReadError> {
-        let Some(live) = self.searchable()? else {
+        let Some((state, live)) = self.searchable()? else {
             return Ok(None);
         };
-        let state = self.node.state();
         let texts = state.search_texts.current(&live)?;
         let (limit, limited) = (limit.unwrap_or(usize::MAX), limited(visibility));
         let found = search::dependents(&live, &texts, name, limit, limited)?;
@@ -64,10 +62,9 @@ impl Cluster {
         name: &CanonicalName,
         visibility: &Visibility,
     ) -> Result<Option<usize>, ReadError> {
-        let Some(live) = self.searchable()? else {
+        let Some((state, live)) = self.searchable()? else {
             return Ok(None);
         };
-        let state = self.node.state();
         let texts = state.search_texts.current(&live)?;
         let count = search::count_dependents(&live, &texts, name, limited(visibility))?;
         Ok(Some(count))

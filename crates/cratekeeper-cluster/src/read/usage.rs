@@ -3,33 +3,32 @@
 use cratekeeper_domain::{Checksum, PackageId, UpstreamName};
 use cratekeeper_state::usage::queries;
 
-use crate::Cluster;
+use super::ReadView;
 use crate::api::{MirrorUsage, MirroredTarball, PackageUsage, ReadError, StoreUsage};
 
-impl Cluster {
+impl ReadView<'_> {
     /// Returns false while this node still adds missing rows, which it does once after an upgrade. The other queries then describe the past.
     pub fn knows_usage(&self) -> Result<bool, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(queries::is_complete(&self.node.state().live())?)
+        Ok(queries::is_complete(&self.complete_state()?.live())?)
     }
 
-    /// Returns `None` if there is no such package.
+    /// Returns `None` if there is no such package. This is a sum of its versions, so it is checked like a list.
     pub fn package_usage(&self, id: &PackageId) -> Result<Option<PackageUsage>, ReadError> {
-        Ok(queries::package(&self.node.state().live(), id)?)
+        Ok(queries::package(&self.complete_state()?.live(), id)?)
     }
 
     pub fn usage_of_packages(&self) -> Result<Vec<PackageUsage>, ReadError> {
-        Ok(queries::packages(&self.node.state().live())?)
+        Ok(queries::packages(&self.complete_state()?.live())?)
     }
 
     /// Mirrors of crates are not included.
     pub fn usage_of_mirrors(&self) -> Result<Vec<MirrorUsage>, ReadError> {
-        Ok(queries::mirrors(&self.node.state().live())?)
+        Ok(queries::mirrors(&self.complete_state()?.live())?)
     }
 
     /// Returns them in the order of their upstreams.
     pub fn mirrored_tarballs(&self) -> Result<Vec<MirroredTarball>, ReadError> {
-        Ok(queries::tarballs(&self.node.state().live())?)
+        Ok(queries::tarballs(&self.complete_state()?.live())?)
     }
 
     /// Returns whether `mirrored_tarballs` contains this one.
@@ -38,10 +37,13 @@ impl Cluster {
         upstream: &UpstreamName,
         checksum: &Checksum,
     ) -> Result<bool, ReadError> {
-        Ok(queries::has_tarball(&self.node.state().live(), upstream, checksum)?)
+        let row = self.find(|state| {
+            Ok(queries::has_tarball(&state.live(), upstream, checksum)?.then_some(()))
+        })?;
+        Ok(row.is_some())
     }
 
     pub fn store_usage(&self) -> Result<StoreUsage, ReadError> {
-        Ok(queries::store(&self.node.state().live())?)
+        Ok(queries::store(&self.complete_state()?.live())?)
     }
 }

@@ -3,22 +3,21 @@
 use cratekeeper_domain::{Owner, PackageId, RecordedEvent, StreamId, Visibility};
 use cratekeeper_state::version_changes;
 
-use crate::Cluster;
+use super::ReadView;
 use crate::api::ReadError;
 
-impl Cluster {
+impl ReadView<'_> {
     /// Returns the last changes of versions that the client can see, except those of images, newest first. `None` if they are not at the end of the
-    /// history. Then [`Cluster::version_changes`] finds them. `is_news` returns false for uploads that only add files to a version.
+    /// history. Then [`ReadView::version_changes`] finds them. `is_news` returns false for uploads that only add files to a version.
     pub fn recent_version_changes(
         &self,
         visibility: &Visibility,
         limit: usize,
         is_news: impl Fn(&RecordedEvent) -> Result<bool, ReadError>,
     ) -> Result<Option<Vec<RecordedEvent>>, ReadError> {
-        let Some(live) = self.searchable()? else {
+        let Some((state, live)) = self.searchable()? else {
             return Ok(None);
         };
-        let state = self.node.state();
         let is_visible = |id: &PackageId| state.can_see_package(visibility, id);
         version_changes::recent(&live, limit, is_visible, is_news)
     }
@@ -31,8 +30,7 @@ impl Cluster {
         limit: usize,
         is_news: impl Fn(&RecordedEvent) -> Result<bool, ReadError>,
     ) -> Result<Vec<RecordedEvent>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         version_changes::newest(&live, streams, limit, is_news)
     }
 
@@ -53,7 +51,7 @@ impl Cluster {
         owner: Option<&Owner>,
         visibility: &Visibility,
     ) -> Result<Option<Vec<StreamId>>, ReadError> {
-        let Some(live) = self.searchable()? else {
+        let Some((_, live)) = self.searchable()? else {
             return Ok(None);
         };
         Ok(Some(version_changes::streams(&live, owner, visibility)?))

@@ -4,10 +4,10 @@ use cratekeeper_domain::{CanonicalName, Version, Visibility};
 use cratekeeper_state::{log_entry, queries};
 use cratekeeper_wire::LogEntry;
 
-use crate::Cluster;
+use super::ReadView;
 use crate::api::{ProvenVersions, ReadError, SeenLog};
 
-impl Cluster {
+impl ReadView<'_> {
     /// Returns the entry of a version in the version log. Takes a few reads, and never waits for the log. Check before whether the client can
     /// see the crate.
     pub fn log_entry(
@@ -15,24 +15,22 @@ impl Cluster {
         name: &CanonicalName,
         version: &Version,
     ) -> Result<Option<LogEntry>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
+        let live = self.complete_state()?.live();
         let row = queries::version_row(&live, name, version)?;
         let entry = row.map(|row| log_entry(&live, row.sequence));
         Ok(entry.transpose()?.flatten())
     }
 
     /// Finds versions in the version log, except those that the client cannot see. Soon after a start, this reads the rest of the versions, so it
-    /// can block for a while. Only an answer after [`Cluster::barrier`] continues those of all other nodes.
+    /// can block for a while. Only an answer after `Cluster::barrier` continues those of all other nodes.
     pub fn prove_versions(
         &self,
         versions: &[(CanonicalName, Version)],
         seen: Option<SeenLog<'_>>,
         visibility: &Visibility,
     ) -> Result<ProvenVersions, ReadError> {
-        self.must_have_caught_up()?;
-        let history = self.history()?.history;
-        let state = self.node.state();
+        let state = self.complete_state()?;
+        let history = self.history_id()?;
         let mut log = state.version_log.lock();
         // After the lock, because a snapshot can replace the database while another thread reads the log.
         let live = state.live();

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::signals::Moment;
-use cratekeeper_state::clock::{TOLERANCE, millis};
 
 /// A node may have served for this long after its last save, so each restart costs at least as much.
 pub(crate) const SAVE_INTERVAL: Duration = Duration::from_secs(5);

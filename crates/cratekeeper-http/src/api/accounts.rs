@@ -61,7 +61,7 @@ pub async fn list(
         .filter(|after| !after.is_empty())
         .map(|after| Login::parse(&after))
         .transpose()?;
-    let mut accounts = app.cluster.accounts(after.as_ref(), limit + 1)?;
+    let mut accounts = app.cluster.read().accounts(after.as_ref(), limit + 1)?;
     let more = accounts.len() > limit;
     accounts.truncate(limit);
     let next = accounts.last().filter(|_| more).map(|account| account.login.as_str().to_owned());
@@ -266,6 +266,7 @@ fn answer(app: &App, login: &Login) -> Result<Json<api::Account>, ApiError> {
 /// Returns the account, or an error that names the missing one.
 pub fn account(app: &App, login: &Login) -> Result<Arc<Account>, ApiError> {
     app.cluster
+        .read()
         .account(login)?
         .ok_or_else(|| ApiError::missing(format!("there is no account `{}`", login.as_str())))
 }

@@ -11,7 +11,7 @@ pub fn token_name(app: &App, actor: &Actor) -> Result<Option<String>, ApiError> 
     let (Some(login), Some(token)) = (&actor.login, &actor.token) else {
         return Ok(None);
     };
-    let account = app.cluster.account(login)?;
+    let account = app.cluster.read().account(login)?;
     let token = account.as_ref().and_then(|it| it.tokens.get(token));
     Ok(token.map(|token| token.name.clone()))
 }
@@ -25,6 +25,6 @@ pub fn job(
     let (Some(login), Some(session)) = (login, session) else {
         return Ok(None);
     };
-    let session = app.cluster.session(login, session)?;
+    let session = app.cluster.read().session(login, session)?;
     Ok(session.and_then(|session| session.job.clone()))
 }

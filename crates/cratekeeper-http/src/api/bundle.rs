@@ -165,7 +165,7 @@ fn exportable(cluster: &Cluster, id: &PublicId) -> Result<ExportablePackage, Rea
     let before_second = cluster.stream_events(&StreamId::Public(id.clone()), Some(2), 1)?;
     Ok(ExportablePackage {
         name: id.name().to_owned(),
-        sequence: cluster.public_sequence(id)?,
+        sequence: cluster.read().public_sequence(id)?,
         first_sequence: before_second.first().map_or(0, |it| it.sequence),
     })
 }
@@ -200,7 +200,7 @@ pub(crate) async fn follow(
     let (other, upstream) = (request.required("history")?, mirror.name.as_str());
     let history = format!("{other:.16}/{upstream:.47}");
     let after = number(request.uri.query(), "after")?.unwrap_or(0);
-    let policy = app.cluster.policy()?;
+    let policy = app.cluster.read().policy()?;
     policy.check_bundle(&history, after)?;
     let imported_until = policy.imported_until(&history);
     if let Some(until) = number(request.uri.query(), "until")?.filter(|it| imported_until < *it) {
@@ -220,7 +220,7 @@ async fn for_each_package<T: Send + 'static>(
     let (cluster, wanted) = (app.cluster.clone(), upstream.clone());
     spawn_blocking(move || {
         let mut all = Vec::new();
-        for id in BTreeSet::from_iter(cluster.public_packages()?.into_iter().chain(others)) {
+        for id in BTreeSet::from_iter(cluster.read().public_packages()?.into_iter().chain(others)) {
             if *id.upstream() == wanted && is_public(&cluster, id.package())? {
                 all.extend(read(&cluster, &id)?);
             }

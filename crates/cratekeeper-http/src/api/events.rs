@@ -180,7 +180,7 @@ impl Following {
 
     /// Checks the account as it is now, not as it was when the stream was opened.
     async fn still_allowed(&mut self) -> Option<()> {
-        let account = self.app.cluster.account(&self.caller.account.login).ok()??;
+        let account = self.app.cluster.read().account(&self.caller.account.login).ok()??;
         if self.app.cluster.admit(RequestKind::Administration) != Admission::Serve {
             return None;
         }

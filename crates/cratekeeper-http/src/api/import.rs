@@ -64,7 +64,7 @@ pub(crate) async fn import(
     let records = body.read_up_to(IMPORT_BYTES_MAX).await?;
     // Another node may have completed the last import a moment ago.
     catch_up(&app).await?;
-    let policy = app.cluster.policy()?;
+    let policy = app.cluster.read().policy()?;
     policy.check_bundle(&history, after)?;
     let commands = commands(&records, &policy, policy.imported_until(&history))?;
     execute(&app, &caller, commands).await?;

@@ -100,7 +100,7 @@ fn is_still_public(
     let cluster = &app.cluster;
     Ok(match mirrored {
         MirroredId::Crate(krate) => {
-            !cluster.policy()?.keeps_private(krate, false, cluster.time_ms())
+            !cluster.read().policy()?.keeps_private(krate, false, cluster.time_ms())
         }
         MirroredId::Public(id) => {
             let deciding = deciding_id(cluster, id.name(), id.package())?;

@@ -41,7 +41,7 @@ pub(crate) async fn list(
     caller: Caller,
 ) -> Result<Json<NamespaceList>, ApiError> {
     check_listing(&caller)?;
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    let (access, policy) = (app.cluster.access(), app.cluster.read().policy()?);
     let claims = access.namespaces.values();
     let claimed = claims.map(|it| to_api(&it.pattern, &it.owner, false));
     let private_names = policy.private_names.iter();
@@ -145,7 +145,7 @@ async fn without_owner(
     for pattern in patterns {
         access.claim(pattern.clone(), NameOwner::Company);
     }
-    let policy = app.cluster.policy()?;
+    let policy = app.cluster.read().policy()?;
     let mut lacking = Vec::new();
     for package in packages(app, format, visibility.clone()).await? {
         let namespace = access.namespace_of(&package, &policy);

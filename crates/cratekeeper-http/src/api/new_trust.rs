@@ -215,7 +215,7 @@ fn login_for(
         return Ok(known.trust.login.clone());
     }
     // Other jobs of the repository act as this account, and someone else has trusted them.
-    let is_taken = app.cluster.account(&wanted.login)?.is_some();
+    let is_taken = app.cluster.read().account(&wanted.login)?.is_some();
     let issuer = issuers.get(&wanted.issuer);
     match issuer.filter(|_| is_taken && caller.require(Scope::Admin, None).is_err()) {
         Some(issuer) => Ok(Login::of_some_jobs(issuer, &wanted.claims)?),
@@ -286,8 +286,9 @@ async fn own_packages(
     patterns: &[Pattern],
 ) -> Result<Vec<PackageId>, ApiError> {
     let account = Arc::clone(&caller.account);
-    let found =
-        read_blocking(app, move |app| app.cluster.packages_of(&account)?.ok_or_else(not_prepared));
+    let found = read_blocking(app, move |app| {
+        app.cluster.read().packages_of(&account)?.ok_or_else(not_prepared)
+    });
     let mut packages = found.await?;
     packages.retain(|id| patterns.iter().any(|pattern| pattern.matches(id)));
     let is_named = |id: &PackageId| {

@@ -43,7 +43,7 @@ pub(crate) async fn show(
     uri: Uri,
 ) -> Result<impl IntoResponse, ApiError> {
     let keeps_denials = flag(uri.query(), "keeps_denials");
-    let policy = app.cluster.policy()?;
+    let policy = app.cluster.read().policy()?;
     let etag = format!("\"{}\"", policy.changed);
     let render = move || Json(policy_to_api(&policy, keeps_denials)).into_response();
     Ok(([(ETAG, etag)], spawn_blocking(render).await?))

@@ -37,7 +37,7 @@ pub(super) async fn read_policy(
     body: IncomingBody,
     seen: Option<u64>,
 ) -> Result<NewPolicy, ApiError> {
-    let current = app.cluster.policy()?;
+    let current = app.cluster.read().policy()?;
     let bytes_max = POLICY_BODY_BYTES_MAX + current.denials.count() * POLICY_BYTES_PER_DENIAL;
     let json = body.read_up_to(bytes_max).await?;
     current.check_seen(seen)?;

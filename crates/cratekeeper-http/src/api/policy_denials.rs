@@ -118,7 +118,7 @@ fn validate(change: &DenialChange) -> Result<(), ApiError> {
 }
 
 fn plan(app: &App, visibility: &Visibility, change: DenialChange) -> Result<Plan, ApiError> {
-    let (policy, mut plan) = (app.cluster.policy()?, Plan::default());
+    let (policy, mut plan) = (app.cluster.read().policy()?, Plan::default());
     plan.total_before = policy.denials.count();
     for text in change.versions {
         let mirrored = selector(app, &text)

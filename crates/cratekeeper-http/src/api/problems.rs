@@ -56,7 +56,7 @@ pub(crate) async fn list(
 
     let coverage = app.mirrors.osv.coverage(Format::Crate.into(), None, app.cluster.time_ms());
     let is_current = app.mirrors.of(CRATES_IO).is_some() && coverage == Coverage::Current;
-    let policy = app.cluster.policy()?;
+    let policy = app.cluster.read().policy()?;
     // The revision is the time of the last change.
     let advisories_ms = policy
         .advisories_changed_ms

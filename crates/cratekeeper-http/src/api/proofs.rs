@@ -61,7 +61,7 @@ pub(crate) async fn prove(
         let known =
             seen.as_ref().map(|seen| SeenLog { history: seen.history(), size: seen.head.size });
         let visibility = visibility_for(app, caller.as_ref());
-        let proven = app.cluster.prove_versions(&versions, known, &visibility)?;
+        let proven = app.cluster.read().prove_versions(&versions, known, &visibility)?;
         // Otherwise, a node that is only behind would look like a rewritten log.
         if !is_current && seen.as_ref().is_some_and(|seen| proven.head.size < seen.head.size) {
             return Err(ApiError::from(ReadError::Behind));

@@ -68,7 +68,7 @@ async fn accept_file(
         let documents = &mirror.documents;
         documents.accept(id, &file.name, file.integrity).await?;
     }
-    let recorded = app.cluster.public_file(id, &file.name)?;
+    let recorded = app.cluster.read().public_file(id, &file.name)?;
     if let Some(old) = recorded.filter(|it| it.checksum != file.checksum) {
         let command = PublicCommand::AcceptPublicFile {
             package: id.clone(),

@@ -31,7 +31,7 @@ pub(super) fn refused_parts(
         };
         open.retain(|other| *other != next);
         let (krate, need) = next;
-        let recorded = cluster.upstream_crate(&krate)?.unwrap_or_default();
+        let recorded = cluster.read().upstream_crate(&krate)?.unwrap_or_default();
         let policy = policy.about(&krate);
         let Some(part) = only_choice(&recorded, &need, &policy, now_ms) else {
             continue;

@@ -99,7 +99,7 @@ pub(crate) async fn upload(
     let packages = list.packages();
     let doubtful = list.components().filter(|it| !it.is_file() && it.unchecked().is_some());
     let unchecked = doubtful.fold(list.nameless(), |count, _| count + 1);
-    let earlier = found.iter().map(|it| app.cluster.sboms(&id, &it.release));
+    let earlier = found.iter().map(|it| app.cluster.read().sboms(&id, &it.release));
     let before = earlier.collect::<Result<Vec<_>, _>>()?;
     let checksum = store(&app, &uploads, &caller, target, list).await?;
 
@@ -151,7 +151,7 @@ pub fn cyclonedx_of<'a>(
         let mut seen = BTreeSet::new();
         let (mut packages, mut stored_at_ms) = (0, 0);
         for release in releases {
-            let lists = app.cluster.sboms(id, &release.release)?;
+            let lists = app.cluster.read().sboms(id, &release.release)?;
             if lists.uses_packaged_lock(id) {
                 (all, stored_at_ms) = load_packaged(app, id, &release.release).await?;
                 continue;

@@ -169,7 +169,7 @@ async fn platform(
     let digest = ContentDigest::parse(&parameter(uri.query(), "version").unwrap_or_default())?;
     let missing = || ApiError::missing(format!("`{id}` has no platform {digest}"));
     let image = id.image().ok_or_else(missing)?;
-    let finding = find_in(app, &visibility, &image, |it| it.image_manifest(&image, &digest));
+    let finding = find_in(app, &visibility, &image, |it| it.read().image_manifest(&image, &digest));
     let found = (finding.await?).filter(|it| !it.manifest.media_type.is_index());
     found.ok_or_else(missing)?;
     Ok((id, vec![digest.to_string()]))

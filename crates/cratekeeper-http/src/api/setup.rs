@@ -84,7 +84,7 @@ async fn upstreams(app: &App, may_ask: bool) -> Vec<SetupUpstream> {
 
 /// Callers who may not list namespaces get those in which they can see a package. Otherwise, they could not install it.
 async fn namespaces(app: &Arc<App>, caller: Option<&Caller>) -> Result<Vec<String>, ApiError> {
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    let (access, policy) = (app.cluster.access(), app.cluster.read().policy()?);
     let claims = || access.namespaces.values();
     let claimed = claims().filter(|it| it.owner != NameOwner::Public);
     // The private names of the policy belong to the company, unless a claim has the same pattern.
@@ -110,7 +110,7 @@ fn with_packages(
         let is_visible =
             |id: &PackageId| Ok(pattern.matches(id) && owners(app, visibility, id)?.is_some());
         let prefix = pattern.as_str().trim_end_matches('*');
-        if app.cluster.has_package_below(prefix, is_visible)? {
+        if app.cluster.read().has_package_below(prefix, is_visible)? {
             known.push(pattern);
         }
     }

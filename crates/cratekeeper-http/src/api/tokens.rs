@@ -206,12 +206,12 @@ async fn managed(
     id: &str,
 ) -> Result<(TokenId, Arc<Account>), ApiError> {
     let id = TokenId::parse(id)?;
-    let mut owner = app.cluster.token_owner(&id)?;
+    let mut owner = app.cluster.read().token_owner(&id)?;
     if owner.is_none() {
         // Another node may have just issued the token. Without this wait, the answer would be "there is no such token", and the
         // caller could not revoke it.
         app.cluster.barrier(Instant::now() + TOKEN_LOOKUP_TIMEOUT).await?;
-        owner = app.cluster.token_owner(&id)?;
+        owner = app.cluster.read().token_owner(&id)?;
     }
     // Callers without `admin` must not learn which IDs exist.
     match &owner {

@@ -172,7 +172,7 @@ pub async fn version(
     }
     let sees_logins = caller.as_ref().is_some_and(sees_logins);
     spawn_blocking(move || {
-        let known_crate = app.cluster.upstream_crate(&krate)?;
+        let known_crate = app.cluster.read().upstream_crate(&krate)?;
         let recorded = known_crate.and_then(|mut recorded| recorded.versions.remove(&version));
         let Some(recorded) = recorded else {
             // A crate that the caller may not see makes no difference.
@@ -184,7 +184,7 @@ pub async fn version(
                 not_recorded()
             });
         };
-        let policy = app.cluster.policy()?;
+        let policy = app.cluster.read().policy()?;
         let now_ms = app.cluster.time_ms();
         let mut answer = version_to_api(&recorded, &policy.about(&krate), now_ms);
         if policy.keeps_private(&krate, false, now_ms)
@@ -199,7 +199,8 @@ pub async fn version(
             let line = &recorded.line;
             answer.refused_parts = refused_parts(&app.cluster, &policy, &krate, line, now_ms)?;
         }
-        let uses = app.cluster.uses(&krate)?.into_iter().filter(|first| first.version == version);
+        let uses =
+            app.cluster.read().uses(&krate)?.into_iter().filter(|first| first.version == version);
         answer.first_uses = uses.map(|first| first_use_to_api(&first, sees_logins)).collect();
         Ok(Json(answer))
     })

@@ -160,9 +160,11 @@ pub(crate) fn crates_io_crate(app: &App, krate: &CrateSummary) -> Result<CratesI
     let newest = max_version(versions);
     let default = default_version(versions);
     let facts = match default {
-        Some(default) => {
-            app.cluster.version(&krate.name.canonical(), &default.version)?.map(|(_, facts)| facts)
-        }
+        Some(default) => app
+            .cluster
+            .read()
+            .version(&krate.name.canonical(), &default.version)?
+            .map(|(_, facts)| facts),
         None => None,
     };
     let text = |of: fn(&VersionFacts) -> &Option<String>| {

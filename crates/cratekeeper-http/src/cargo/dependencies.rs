@@ -77,7 +77,8 @@ fn dependents(
     skip: usize,
     limit: usize,
 ) -> Result<ReverseDependencies, ApiError> {
-    let mut all = app.cluster.dependents(krate, None, visibility)?.ok_or_else(not_prepared)?;
+    let mut all =
+        app.cluster.read().dependents(krate, None, visibility)?.ok_or_else(not_prepared)?;
     all.sort_by_cached_key(|dependent| dependent.name.canonical());
     let mut found = ReverseDependencies {
         dependencies: Vec::new(),
@@ -104,7 +105,7 @@ pub fn use_by(
     krate: &CanonicalName,
 ) -> Result<Option<(VersionSummary, VersionFacts, Dependency)>, ApiError> {
     let name = dependent.name.canonical();
-    let Some((newest, facts)) = app.cluster.version(&name, &dependent.version)? else {
+    let Some((newest, facts)) = app.cluster.read().version(&name, &dependent.version)? else {
         return Ok(None);
     };
     let dependencies = facts.dependencies.iter();

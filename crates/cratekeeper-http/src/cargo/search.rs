@@ -62,6 +62,7 @@ pub(crate) async fn search(
         query.downloads = app.downloads.recent();
         let found = app
             .cluster
+            .read()
             .search(&query, (page - 1) * per_page, per_page, &visibility)?
             .ok_or_else(not_prepared)?;
         let mut crates = Vec::with_capacity(found.names.len());

@@ -169,7 +169,7 @@ async fn current(
     let rendering = spawn_blocking(move || {
         // Held until this is done, even if the client disconnects.
         let _turn = turn;
-        let package = app.cluster.package(&id)?.ok_or_else(|| no_package(&id))?;
+        let package = app.cluster.read().package(&id)?.ok_or_else(|| no_package(&id))?;
         let facts = app.cluster.package_facts(&package)?;
         let bytes =
             render(&PackageListing { id: &id, package: &package, facts: &facts, url: &url });

@@ -40,7 +40,7 @@ impl FoundFiles {
             Some(version) => PackagePart::File { version, name },
             None => PackagePart::FilesNamed(name),
         };
-        let package = cluster.package_parts(id, &[part])?;
+        let package = cluster.read().package_parts(id, &[part])?;
         let entry = package.as_deref().and_then(|package| match version {
             Some(version) => Some((version, package.available(version)?.files.get(name)?)),
             None => package.file(name),

@@ -218,13 +218,13 @@ async fn search(request: PackageRequest, uri: Uri) -> Result<Response, ApiError>
         query.formats = vec![Format::Npm];
         query.downloads = app.downloads.recent();
         let size = size.min(SEARCH_PER_PAGE_MAX);
-        let found_names = app.cluster.search(&query, from, size, &visibility)?;
+        let found_names = app.cluster.read().search(&query, from, size, &visibility)?;
         let matches = found_names.ok_or_else(not_prepared)?;
         let mut found = Vec::with_capacity(matches.names.len());
         for id in &matches.names {
             let id = PackageId::parse(id)?;
             let package = visible_listed(app, &visibility, &id)?;
-            let newest = app.cluster.newest_version(&id)?;
+            let newest = app.cluster.read().newest_version(&id)?;
             let found_here = package.zip(newest).and_then(|(package, newest)| {
                 let (version, published_at_ms) = installed(&package)?;
                 Some(SearchHit {

@@ -73,7 +73,7 @@ pub(super) async fn find(
     image: &ImageName,
     digest: &ContentDigest,
 ) -> Result<Option<StoredBlob>, ApiError> {
-    find_in(app, visibility, image, |cluster| cluster.image_blob(image, digest)).await
+    find_in(app, visibility, image, |cluster| cluster.read().image_blob(image, digest)).await
 }
 
 /// Describes an own or a public blob. Its ETag is its digest.

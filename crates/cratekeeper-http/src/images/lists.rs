@@ -40,7 +40,7 @@ pub(super) async fn catalog(
         let (limit, last) = page(head.uri.query())?;
         let last = last.map(|last| ImageName::parse(&last)).transpose()?;
         let images = read_blocking(&app, move |app| {
-            Ok(app.cluster.images(last.as_ref(), limit + 1, &reader.visibility)?)
+            Ok(app.cluster.read().images(last.as_ref(), limit + 1, &reader.visibility)?)
         });
         let images = images.await?.into_iter().map(|image| image.to_string());
         let (images, more) = first(images.collect(), limit);
@@ -53,13 +53,14 @@ pub(super) async fn catalog(
 pub(super) async fn tags(mut request: ImageRequest) -> Result<Response, ApiError> {
     let reader = request.reader().await?;
     let (app, image) = (&request.app, &request.image);
-    let package = find_in(app, &reader.visibility, image, |cluster| cluster.package(&image.id()));
+    let package =
+        find_in(app, &reader.visibility, image, |cluster| cluster.read().package(&image.id()));
     if package.await?.is_none() {
         return Err(lookup::no_package(&image.id()));
     }
     let (limit, last) = page(request.head.uri.query())?;
     let last = last.map(|last| Tag::parse(&last)).transpose()?;
-    let tags = app.cluster.image_tags(image, last.as_ref(), limit + 1)?;
+    let tags = app.cluster.read().image_tags(image, last.as_ref(), limit + 1)?;
     let tags = tags.into_iter().map(|(tag, _)| tag.to_string());
     let (tags, more) = first(tags.collect(), limit);
     let body = Json(json!({ "name": image.as_str(), "tags": tags }));
@@ -109,7 +110,8 @@ pub(super) async fn referrers(
     let query = request.head.uri.query();
     let wanted = parameter(query, "artifactType");
     let last = parameter(query, "last").map(|last| ContentDigest::parse(&last)).transpose()?;
-    let package = find_in(app, &reader.visibility, image, |cluster| cluster.package(&image.id()));
+    let package =
+        find_in(app, &reader.visibility, image, |cluster| cluster.read().package(&image.id()));
     let (referrers, more) = if package.await?.is_some() {
         describe(&request, &subject, wanted.as_deref(), last).await?
     } else {
@@ -149,8 +151,12 @@ async fn describe(
     let mut page = Vec::new();
     let mut bytes = 0;
     loop {
-        let batch =
-            app.cluster.image_referrers(image, subject, last.as_ref(), MANIFESTS_READ_MAX)?;
+        let batch = app.cluster.read().image_referrers(
+            image,
+            subject,
+            last.as_ref(),
+            MANIFESTS_READ_MAX,
+        )?;
         let is_end = batch.len() < MANIFESTS_READ_MAX;
         let next = batch.last().map(|it| it.manifest.digest);
         let matching = batch.into_iter().filter(|it| {

@@ -131,7 +131,7 @@ pub(super) async fn as_blob(
     digest: &ContentDigest,
 ) -> Result<Option<Response>, ApiError> {
     let ImageRequest { app, image, .. } = request;
-    let find = |cluster: &Cluster| cluster.image_manifest(image, digest);
+    let find = |cluster: &Cluster| cluster.read().image_manifest(image, digest);
     Ok(find_in(app, visibility, image, find).await?.map(|known| {
         let mut response = Response::new(Body::empty());
         let headers = response.headers_mut();
@@ -150,12 +150,12 @@ fn find(
 ) -> Result<Option<StoredManifest>, ReadError> {
     let digest = match reference {
         Reference::Digest(digest) => *digest,
-        Reference::Tag(tag) => match cluster.image_tag(image, tag)? {
+        Reference::Tag(tag) => match cluster.read().image_tag(image, tag)? {
             Some(tag) => tag.digest,
             None => return Ok(None),
         },
     };
-    cluster.image_manifest(image, &digest)
+    cluster.read().image_manifest(image, &digest)
 }
 
 /// Returns the text of a manifest, exactly as it was pushed.
@@ -194,7 +194,7 @@ pub(super) async fn push(
     }
     let mut manifest = request.parse(&text, digest)?;
     must_have_parts(app, &request.image, &manifest).await?;
-    if let Some(known) = app.cluster.image_manifest(&request.image, &digest)? {
+    if let Some(known) = app.cluster.read().image_manifest(&request.image, &digest)? {
         manifest.object = known.manifest.object;
         repair_manifest(app, &manifest, text).await?;
     } else {
@@ -237,14 +237,14 @@ impl ImageRequest {
         let mut parts = parsed.parts;
         for digest in parsed.available_elsewhere {
             // Clients may push such a layer, too. Then it must stay as long as the manifest.
-            if self.app.cluster.image_blob(&self.image, &digest)?.is_some() {
+            if self.app.cluster.read().image_blob(&self.image, &digest)?.is_some() {
                 parts.insert(digest);
             }
         }
         let mut index_blobs = parsed.other_parts;
         for digest in index_blobs.clone() {
             // Its type may just be unusual.
-            if self.app.cluster.has_image_manifest(&self.image, &digest)? {
+            if self.app.cluster.read().has_image_manifest(&self.image, &digest)? {
                 index_blobs.remove(&digest);
                 parts.insert(digest);
             }
@@ -294,7 +294,7 @@ async fn named_by(
         let mut after = None;
         loop {
             let cluster = &app.cluster;
-            let batch = cluster.image_manifests(&image, after.as_ref(), MANIFESTS_READ_MAX)?;
+            let batch = cluster.read().image_manifests(&image, after.as_ref(), MANIFESTS_READ_MAX)?;
             let Some(last) = batch.last() else {
                 return Ok(None);
             };
@@ -304,7 +304,7 @@ async fn named_by(
                 continue;
             };
             let index = &index.digest;
-            let tag = cluster.image_tags_of(&image, index, 1)?.pop().map_or_else(
+            let tag = cluster.read().image_tags_of(&image, index, 1)?.pop().map_or_else(
                 || "which has no tag".to_owned(),
                 |(tag, _)| format!("which has the tag `{tag}`"),
             );

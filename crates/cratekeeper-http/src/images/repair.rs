@@ -94,7 +94,7 @@ async fn must_have_manifest(
 ) -> Result<(), ApiError> {
     // An index can name thousands of large manifests, and other requests need this thread, too.
     yield_now().await;
-    let known = app.cluster.image_manifest(image, &digest)?;
+    let known = app.cluster.read().image_manifest(image, &digest)?;
     let Some((object, bytes)) = known.map(|it| (it.manifest.object, it.manifest.bytes)) else {
         return Ok(());
     };
@@ -110,7 +110,7 @@ pub(super) async fn lacks_blob(
     image: &ImageName,
     digest: &ContentDigest,
 ) -> Result<bool, ApiError> {
-    match app.cluster.image_blob(image, digest)? {
+    match app.cluster.read().image_blob(image, digest)? {
         Some(blob) => is_missing(app, blob.object, blob.bytes).await,
         None => Ok(false),
     }
@@ -143,7 +143,7 @@ pub(super) async fn repair_manifest(
 /// Copies an uploaded blob to the missing objects with its digest. Returns when the image of the request has the blob.
 pub(super) async fn repair_blob(request: &ImageRequest, blob: NewBlob) -> Result<(), ApiError> {
     let app = Arc::clone(&request.app);
-    let known = app.cluster.image_blob(&request.image, &blob.digest)?;
+    let known = app.cluster.read().image_blob(&request.image, &blob.digest)?;
     let own = known.map(|known| known.object).filter(|own| *own != blob.object);
     let repairing = async move {
         let mut was_missing = false;
@@ -193,9 +193,9 @@ async fn other_objects(
     images_max: usize,
 ) -> Result<BTreeSet<ObjectId>, ApiError> {
     let mut objects = BTreeSet::new();
-    for image in app.cluster.images_with_blob(&blob.digest, images_max)? {
+    for image in app.cluster.read().images_with_blob(&blob.digest, images_max)? {
         yield_now().await;
-        let known = app.cluster.image_blob(&image, &blob.digest)?;
+        let known = app.cluster.read().image_blob(&image, &blob.digest)?;
         objects.extend(known.map(|known| known.object));
     }
     objects.remove(&blob.object);

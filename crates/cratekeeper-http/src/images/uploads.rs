@@ -158,7 +158,8 @@ async fn is_joined(
 ) -> Result<bool, ApiError> {
     let (app, image) = (&request.app, &request.image);
     let visibility = visibility_for(app, Some(caller));
-    let known = find_now(app, &visibility, image, |cluster| cluster.image_blob(image, digest));
+    let known =
+        find_now(app, &visibility, image, |cluster| cluster.read().image_blob(image, digest));
     let is_same = |blob: &StoredBlob| {
         blob.bytes == progress.bytes() && blob.is_offered(app.cluster.time_ms())
     };
@@ -258,9 +259,10 @@ async fn mount(
     }
     let visibility = visibility_for(app, Some(caller));
     let named = from.and_then(|from| ImageName::parse(from).ok());
-    let others = app.cluster.images_with_blob(&digest, MOUNTED_FROM_MAX)?;
+    let others = app.cluster.read().images_with_blob(&digest, MOUNTED_FROM_MAX)?;
     for from in named.into_iter().chain(others) {
-        let found = find_now(app, &visibility, &from, |cluster| cluster.image_blob(&from, &digest));
+        let found =
+            find_now(app, &visibility, &from, |cluster| cluster.read().image_blob(&from, &digest));
         let Some(blob) = found?.filter(|blob| blob.is_offered(app.cluster.time_ms())) else {
             continue;
         };

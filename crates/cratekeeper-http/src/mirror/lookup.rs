@@ -50,7 +50,7 @@ pub async fn mirror<'a>(
 async fn must_know_malware(app: &App) -> Result<(), ApiError> {
     if let Err(failure) = app.mirrors.osv.ready(Format::Crate).await {
         // A node that cannot read its state reports that instead.
-        app.cluster.policy()?;
+        app.cluster.read().policy()?;
         return Err(failure.into());
     }
     Ok(())
@@ -84,8 +84,8 @@ async fn check_earlier_use(
 
     let (cluster, id, wanted) = (app.cluster.clone(), krate.clone(), version.clone());
     let reading = spawn_blocking(move || {
-        let is_used = cluster.uses(&id)?.iter().any(|first| first.version == wanted);
-        let is_recorded = is_used || cluster.upstream_crate(&id)?.is_some();
+        let is_used = cluster.read().uses(&id)?.iter().any(|first| first.version == wanted);
+        let is_recorded = is_used || cluster.read().upstream_crate(&id)?.is_some();
         Ok::<_, ReadError>((is_used, is_recorded, is_withheld(&cluster, &id)?))
     });
     let (is_used, is_recorded, is_withheld) = reading.await??;
@@ -221,8 +221,8 @@ fn hides_own_from(
     let Some(name) = krate.own_name() else {
         return Ok(false);
     };
-    let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
-    Ok(app.cluster.has_crate(&name)?
+    let (policy, now_ms) = (app.cluster.read().policy()?, app.cluster.time_ms());
+    Ok(app.cluster.read().has_crate(&name)?
         && !app.cluster.can_see(visibility, &name)?
         && !policy.keeps_private(krate, false, now_ms)
         && !app.cluster.access().reserves_crate(krate, &policy, now_ms))
@@ -310,7 +310,7 @@ fn check_rules(
     };
     let MirroredTarball { krate, name, version, .. } = tarball;
     let verdict = (rule.as_str(), until_ms.map(|ms| Timestamp(ms).to_string()));
-    let (policy, url) = (app.cluster.policy()?, &app.settings.public_url);
+    let (policy, url) = (app.cluster.read().policy()?, &app.settings.public_url);
     Err(MirrorFailure::refused(krate, name, version, verdict, &policy, url).into())
 }
 

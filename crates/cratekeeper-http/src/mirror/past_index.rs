@@ -90,7 +90,7 @@ pub(crate) async fn file(
                 .get(version)
                 .is_some_and(|it| it.rules().verdict == PolicyVerdict::Free)
         };
-        let recorded = app.cluster.upstream_crate(&krate)?;
+        let recorded = app.cluster.read().upstream_crate(&krate)?;
         Ok(recorded.map_or_else(Vec::new, |it| it.file_at(time_ms, is_free)))
     });
     past_file_response(&app, &headers, file.await?)

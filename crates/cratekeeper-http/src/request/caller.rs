@@ -136,7 +136,7 @@ impl Caller {
     /// Authenticates the caller again, with newer data. Only streams need this, because they stay open.
     pub fn refresh(&mut self, account: Arc<Account>) {
         if let Credential::Session(session) = &self.credential
-            && let Ok(Some(newer)) = self.app.cluster.session(&session.login, &session.id)
+            && let Ok(Some(newer)) = self.app.cluster.read().session(&session.login, &session.id)
         {
             self.credential = Credential::Session(newer);
         }

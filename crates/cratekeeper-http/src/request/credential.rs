@@ -128,7 +128,7 @@ pub(super) fn find_now(app: &App, header: &HeaderValue) -> Option<(TokenHash, Kn
         Some(hash) => hash,
         None => TokenText::parse(&secret).ok()?.hash(),
     };
-    let presented = app.cluster.token(&hash).ok()??;
+    let presented = app.cluster.read().token(&hash).ok()??;
     if cached.is_none() {
         HASHES.put(fingerprint, hash);
     }
@@ -171,11 +171,11 @@ pub(super) fn is_signed_in(credential: &Credential) -> bool {
 }
 
 async fn find_token(app: &App, hash: &TokenHash) -> Result<PresentedCredential, ApiError> {
-    let mut found = app.cluster.token(hash)?;
+    let mut found = app.cluster.read().token(hash)?;
     if found.is_none() {
         // Another node may have just issued the token, and then "unknown" would be wrong.
         catch_up(app).await?;
-        found = app.cluster.token(hash)?;
+        found = app.cluster.read().token(hash)?;
     }
     Ok(found.ok_or_else(unknown_token)?)
 }
@@ -204,13 +204,13 @@ fn trusted(app: &App, job: &VerifiedToken) -> Result<PresentedCredential, ApiErr
     let mut presented = app.cluster.job::<ApiError>(&TokenHash(job.hash), || {
         let access = app.cluster.access();
         let trust = access.trust_for(&job.issuer, &job.claims)?;
-        let account = app.cluster.account(&trust.login)?.ok_or_else(|| {
+        let account = app.cluster.read().account(&trust.login)?.ok_or_else(|| {
             let sentence = format!("there is no account `{}` for this job", trust.login);
             Rejection::unauthenticated(sentence)
         })?;
         // The job may have revoked its token.
         let session = session_of(job, &trust.id);
-        if let Some(session) = app.cluster.session(&trust.login, &session)? {
+        if let Some(session) = app.cluster.read().session(&trust.login, &session)? {
             let rules = &app.settings.domain.sign_in;
             session.authenticate(&account, &access, rules, app.cluster.time_ms())?;
         }

@@ -37,6 +37,6 @@ impl DocsCookie {
         if !is_proven {
             return Ok(None);
         }
-        app.cluster.token(&self.hash)
+        app.cluster.read().token(&self.hash)
     }
 }

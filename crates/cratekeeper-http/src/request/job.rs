@@ -31,7 +31,7 @@ pub(super) async fn author(
     job: &VerifiedToken,
 ) -> Result<Actor, ApiError> {
     let id = session_of(job, trust);
-    if app.cluster.session(login, &id)?.is_some() {
+    if app.cluster.read().session(login, &id)?.is_some() {
         return Ok(in_session(login.clone(), id));
     }
     let session =
@@ -73,7 +73,7 @@ pub(super) async fn end(
     job: &VerifiedToken,
 ) -> Result<(), ApiError> {
     let id = session_of(job, trust);
-    if app.cluster.session(login, &id)?.is_none() {
+    if app.cluster.read().session(login, &id)?.is_none() {
         let access = app.cluster.access();
         let trusted = access.trusts.get(trust);
         if trusted.is_some_and(|it| Scope::only_read(&it.trust.scopes)) {

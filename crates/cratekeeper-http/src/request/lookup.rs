@@ -70,7 +70,7 @@ pub fn visible_parts(
     parts: &[PackagePart<'_>],
 ) -> Result<Option<Arc<Package>>, ReadError> {
     if app.cluster.can_see_package(visibility, id)? {
-        app.cluster.package_parts(id, parts)
+        app.cluster.read().package_parts(id, parts)
     } else {
         Ok(None)
     }
@@ -90,7 +90,7 @@ pub fn as_published(app: &App, id: PackageId) -> Result<PackageId, ReadError> {
     let StreamId::Crate(name) = id.stream() else {
         return Ok(id);
     };
-    Ok(app.cluster.crate_name(&name)?.map_or(id, |it| it.id()))
+    Ok(app.cluster.read().crate_name(&name)?.map_or(id, |it| it.id()))
 }
 
 /// Waits until this node has everything that was acknowledged before. What is missing here may still be on its way.
@@ -132,7 +132,7 @@ pub async fn packages(
     visibility: Visibility,
 ) -> Result<Vec<PackageId>, ApiError> {
     read_blocking(app, move |app| {
-        app.cluster.packages(format, &visibility)?.ok_or_else(not_prepared)
+        app.cluster.read().packages(format, &visibility)?.ok_or_else(not_prepared)
     })
     .await
 }

@@ -75,6 +75,6 @@ fn is_disabled(app: &App, owner: &Owner) -> Result<bool, ReadError> {
     let Some(login) = owner.login() else {
         return Ok(false);
     };
-    let account = app.cluster.account(login)?;
+    let account = app.cluster.read().account(login)?;
     Ok(account.is_some_and(|account| account.disabled))
 }

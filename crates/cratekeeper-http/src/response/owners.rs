@@ -9,7 +9,7 @@ use crate::error::ApiError;
 pub(crate) fn owner_to_api(app: &App, owner: &Owner) -> Result<api::Owner, ApiError> {
     let (id, name, kind) = match owner {
         Owner::Account(login) => {
-            let account = app.cluster.account(login)?;
+            let account = app.cluster.read().account(login)?;
             let id = account.as_ref().map(|account| account.id);
             (id, account.and_then(|it| shown_name(app, &it)), "user")
         }

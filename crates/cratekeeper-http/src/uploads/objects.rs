@@ -160,7 +160,7 @@ pub(super) fn known_file(
 ) -> Result<Option<StoredFile>, ApiError> {
     Ok(match command {
         Command::Crate(CrateCommand::StoreDocs { krate, version, .. }) => {
-            let docs = app.cluster.docs(&krate.canonical(), version)?;
+            let docs = app.cluster.read().docs(&krate.canonical(), version)?;
             docs.map(|docs| docs.pages).filter(|it| it.checksum == checksum).map(Into::into)
         }
         Command::Sbom(SbomCommand {
@@ -169,7 +169,7 @@ pub(super) fn known_file(
             change: SbomChange::Store { origin, .. },
         }) => {
             let release = releases.first().map_or("", String::as_str);
-            let list = app.cluster.sboms(package, release)?.of(*origin).map(|it| it.list);
+            let list = app.cluster.read().sboms(package, release)?.of(*origin).map(|it| it.list);
             list.filter(|it| it.checksum == checksum).map(Into::into)
         }
         Command::Package(PackageCommand { package: id, change }) => {
@@ -178,7 +178,7 @@ pub(super) fn known_file(
                 return Ok(None);
             };
             let parts = [PackagePart::Version(&upload.version)];
-            let package = app.cluster.package_parts(id, &parts)?.unwrap_or_default();
+            let package = app.cluster.read().package_parts(id, &parts)?.unwrap_or_default();
             let versions = package.equal_versions(id.format(), &upload.version);
             let files = versions.iter().flat_map(|(_, known)| known.files.values());
             let equal = files.filter(|it| it.file.checksum == checksum);

@@ -80,7 +80,7 @@ pub fn admit_docs<'a>(
 ) -> BoxFuture<'a, Result<(), ApiError>> {
     Box::pin(async move {
         let is_exempt = |cluster: &Cluster| {
-            let known = cluster.version(&krate.canonical(), version)?;
+            let known = cluster.read().version(&krate.canonical(), version)?;
             Ok(known.is_none_or(|(it, _)| it.docs.is_some()))
         };
         admit(app, caller, &krate.id(), is_exempt).await
@@ -95,7 +95,7 @@ pub(crate) async fn admit_blob(
     digest: Option<&ContentDigest>,
 ) -> Result<(), ApiError> {
     let is_exempt = |cluster: &Cluster| {
-        let known = digest.map(|it| cluster.image_blob(image, it)).transpose()?;
+        let known = digest.map(|it| cluster.read().image_blob(image, it)).transpose()?;
         Ok(known.flatten().is_some_and(|it| it.manifests > 0))
     };
     admit(app, caller, &image.id(), is_exempt).await
@@ -108,7 +108,8 @@ pub(crate) fn may_be_exempt(
     version: &str,
     name: Option<&str>,
 ) -> Result<bool, ReadError> {
-    let package = cluster.package_parts(id, &[PackagePart::Version(version)])?.unwrap_or_default();
+    let package =
+        cluster.read().package_parts(id, &[PackagePart::Version(version)])?.unwrap_or_default();
     let equal = package.equal_versions(id.format(), version).into_iter();
     let mut available = equal.filter_map(|(text, _)| package.available(text));
     Ok(available.any(|known| name.is_none_or(|name| known.files.contains_key(name))))

@@ -54,7 +54,7 @@ impl Osv {
 
     /// Returns the policy if it has the advisories of this ecosystem, and the node has caught up.
     fn policy_for(&self, ecosystem: Ecosystem) -> Option<Arc<Policy>> {
-        (ecosystem == Format::Crate.into()).then(|| self.cluster.policy().ok())?
+        (ecosystem == Format::Crate.into()).then(|| self.cluster.read().policy().ok())?
     }
 
     /// Call this before [`Osv::about_component`]. Otherwise, the first advisories can arrive between both calls.
@@ -80,7 +80,7 @@ impl Osv {
 
     fn rustsec_coverage(&self, now_ms: u64) -> Coverage {
         let attempt = self.rustsec.reading.last();
-        let Ok(policy) = self.cluster.policy() else {
+        let Ok(policy) = self.cluster.read().policy() else {
             return Coverage::FirstReading;
         };
         // The first reading is recorded in parts, and more can follow a full one.

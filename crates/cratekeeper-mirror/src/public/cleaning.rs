@@ -85,7 +85,7 @@ impl PublicMirror {
                 break;
             }
             // Caches of the upstream can deliver a removed version for a while.
-            let removed = cluster.is_public_version_removed(id, &file.version);
+            let removed = cluster.read().is_public_version_removed(id, &file.version);
             if matches!(removed, Ok(false)) && self.files.is_at(&self.upstream, &url, file).await {
                 files.push(UnusedFile { package: id.clone(), name: file.name.clone(), object });
             }

@@ -138,7 +138,7 @@ impl PublicMirror {
     /// Returns the ID for a name that a person has typed. A short one stands for the image in `library/` if clients have pulled only that.
     pub(crate) fn image_id(&self, name: &str) -> Option<PublicId> {
         let cluster = &self.prober.cluster;
-        let is_used = |id: &PublicId| cluster.public_sequence(id).is_ok_and(|it| it > 0);
+        let is_used = |id: &PublicId| cluster.read().public_sequence(id).is_ok_and(|it| it > 0);
         let typed = self.id(name)?;
         let long = self.in_library(&typed).filter(|it| is_used(it) && !is_used(&typed));
         Some(long.unwrap_or(typed))

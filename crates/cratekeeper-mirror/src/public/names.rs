@@ -27,7 +27,7 @@ impl PublicNames {
         // This comes first, so that a change during the lookup invalidates its result.
         let revision = Revision {
             package_writes: cluster.package_writes(),
-            policy_sequence: cluster.policy_sequence()?,
+            policy_sequence: cluster.read().policy_sequence()?,
         };
         let kept = self.0.get(id);
         if let Some((_, public)) = kept.filter(|(then, _)| *then == revision) {

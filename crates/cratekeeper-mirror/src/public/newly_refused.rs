@@ -45,7 +45,7 @@ impl PublicUses<'_> {
         let mut replayed =
             newly_refused(self.cluster, patterns, [current, new], now_ms, listed_max)?;
 
-        let (mut packages, mut refused) = (self.cluster.public_packages()?, Vec::new());
+        let (mut packages, mut refused) = (self.cluster.read().public_packages()?, Vec::new());
         packages
             .retain(|id| patterns.is_empty() || patterns.iter().any(|it| it.matches(id.package())));
         // Most changes concern few packages, and reading a document takes long.
@@ -74,7 +74,7 @@ impl PublicUses<'_> {
         version: &str,
         now_ms: u64,
     ) -> Result<ReplayReport, ReadError> {
-        let policy = self.cluster.policy()?;
+        let policy = self.cluster.read().policy()?;
         let is_reason = |name: &str| policy.rules.get(name).is_some_and(Rule::is_about_removals);
         let mut denied = self.denied(id, &policy, now_ms)?;
         denied.retain(|it| it.version == version && is_reason(&it.rule));
@@ -83,8 +83,8 @@ impl PublicUses<'_> {
 
     /// Returns the versions in use that have an advisory which the history lacks. Those that it newly refuses come first.
     pub fn unreported(&self, now_ms: u64) -> Result<Vec<ReportedVersion>, ReadError> {
-        let (policy, mut reports) = (self.cluster.policy()?, Vec::new());
-        for id in self.cluster.public_packages()? {
+        let (policy, mut reports) = (self.cluster.read().policy()?, Vec::new());
+        for id in self.cluster.read().public_packages()? {
             if self.mirrors.osv.about(&id).is_empty() {
                 continue;
             }

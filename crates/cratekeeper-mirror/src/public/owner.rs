@@ -28,7 +28,7 @@ pub fn deciding_id(
         && name != lower_case.name()
         && let Ok(spelled) = PackageId::new(Format::Npm, name)
         && spelled.needs_import()
-        && cluster.package_parts(&spelled, &[])?.is_some()
+        && cluster.read().package_parts(&spelled, &[])?.is_some()
     {
         return Ok(spelled);
     }
@@ -50,19 +50,19 @@ pub fn is_public_among(
     if !is_left_to_public(cluster, id, &counts)? {
         return Ok(false);
     }
-    let (access, policy) = (cluster.access(), cluster.policy()?);
+    let (access, policy) = (cluster.access(), cluster.read().policy()?);
     let owner_of = |id: &PackageId| access.namespace_of(id, &policy).map(|(_, owner)| owner);
     // A package makes the names around it ours, unless its own name was given back.
     let is_ours = |it: &PackageId| Ok(owner_of(it) != Some(&NameOwner::Public) && counts(it)?);
     match id.npm_scope() {
         _ if owner_of(id).is_some() => Ok(true),
-        Some(scope) => Ok(!cluster.has_package_below(scope, is_ours)?),
+        Some(scope) => Ok(!cluster.read().has_package_below(scope, is_ours)?),
         None if id.format() == Format::Go => {
             let below = format!("{id}/");
             let claimed = access.namespaces.values().filter(|it| it.owner != NameOwner::Public);
             let mut patterns = claimed.map(|it| &it.pattern).chain(&policy.private_names);
             let is_above_ours = patterns.any(|it| it.begins_with(&below))
-                || cluster.has_package_below(&below, is_ours)?;
+                || cluster.read().has_package_below(&below, is_ours)?;
             Ok(!is_above_ours && !is_below_own_module(cluster, id, &counts)?)
         }
         None => Ok(true),
@@ -101,17 +101,17 @@ fn is_public_image(
     let Some((upstream, _)) = id.name().split_once('/') else {
         return Ok(false);
     };
-    let (access, policy) = (cluster.access(), cluster.policy()?);
+    let (access, policy) = (cluster.access(), cluster.read().policy()?);
     let inside = format!("image:{upstream}/");
     let is_claimed = access.namespace_of(id, &policy).is_some_and(|(pattern, owner)| {
         *owner != NameOwner::Public && pattern.as_str().starts_with(&inside)
     });
-    Ok(!is_claimed && !cluster.has_image_below(upstream, counts)?)
+    Ok(!is_claimed && !cluster.read().has_image_below(upstream, counts)?)
 }
 
 /// Returns whether own images begin with the name of an upstream, so that clients get none of its images.
 pub fn is_shadowed(cluster: &Cluster, upstream: &UpstreamName) -> Result<bool, ReadError> {
-    cluster.has_image_below(upstream.as_str(), |_| Ok(true))
+    cluster.read().has_image_below(upstream.as_str(), |_| Ok(true))
 }
 
 /// Looks only at the namespace of this name, and at the package that has it.
@@ -120,8 +120,8 @@ fn is_left_to_public(
     id: &PackageId,
     counts: &impl Fn(&PackageId) -> Result<bool, ReadError>,
 ) -> Result<bool, ReadError> {
-    let (access, policy) = (cluster.access(), cluster.policy()?);
-    let package = cluster.package_parts(id, &[])?;
+    let (access, policy) = (cluster.access(), cluster.read().policy()?);
+    let package = cluster.read().package_parts(id, &[])?;
     let is_published = package.is_some() && counts(id)?;
     let is_available = is_published && package.is_some_and(|it| it.available_versions() > 0);
     Ok(access.leaves_to_public(id, &policy, is_published, is_available))

@@ -46,7 +46,7 @@ impl Uses {
     pub(super) fn find(&self, file: &FileId) -> Result<Option<FetchedFile>, ReadError> {
         // A file stops waiting after this node has its event. In this order, no client misses both.
         let waiting = self.waiting.lock().0.get(file).cloned();
-        let recorded = self.cluster.public_file(&file.0, &file.1)?;
+        let recorded = self.cluster.read().public_file(&file.0, &file.1)?;
         Ok(joined(recorded, waiting, || self.cluster.time_ms()))
     }
 
@@ -81,7 +81,7 @@ impl Uses {
             return;
         }
         // Another node may have been faster, or the leader has skipped the file.
-        let recorded = self.cluster.public_file(package, &file.name);
+        let recorded = self.cluster.read().public_file(package, &file.name);
         if recorded.is_ok_and(|row| row.and_then(|row| row.object) != file.object) {
             self.abandon(file);
         }

@@ -77,7 +77,7 @@ impl PublicVerdicts {
         osv: &Osv,
         id: &PublicId,
     ) -> Result<PublicVerdicts, MirrorFailure> {
-        let policy = cluster.policy();
+        let policy = cluster.read().policy();
         let read = policy.and_then(|policy| PublicVerdicts::under(policy, cluster, osv, id));
         read.map_err(|error| unread(id, &error))
     }
@@ -89,7 +89,7 @@ impl PublicVerdicts {
         osv: &Osv,
         id: &PublicId,
     ) -> Result<PublicVerdicts, ReadError> {
-        let recorded = cluster.public_package(id)?.package;
+        let recorded = cluster.read().public_package(id)?.package;
         Ok(PublicVerdicts {
             id: id.clone(),
             advisories: osv.about_recorded(cluster, &policy, id, &recorded)?,

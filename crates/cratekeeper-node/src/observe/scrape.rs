@@ -50,7 +50,7 @@ fn retention(samples: &mut Samples, cluster: &Cluster) {
 
 /// Reports nothing while the rows catch up, because the sums are then those of the past.
 fn usage(samples: &mut Samples, cluster: &Cluster) {
-    if let (Ok(true), Ok(store)) = (cluster.knows_usage(), cluster.store_usage()) {
+    if let (Ok(true), Ok(store)) = (cluster.read().knows_usage(), cluster.read().store_usage()) {
         for (state, history) in [("live", store.live), ("restorable", store.retired)] {
             let bytes = history.now() as f64;
             samples.put_with("cratekeeper_usage_bytes", &[("state", state)], bytes);

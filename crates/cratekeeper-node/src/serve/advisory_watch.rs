@@ -54,7 +54,7 @@ fn unreported(app: &App) -> Result<Vec<Command>, ReadError> {
         commands.push(PublicCommand::RecordPublicReports(some.to_vec()).into());
     }
 
-    let known = app.cluster.reported_findings()?;
+    let known = app.cluster.read().reported_findings()?;
     let mut new = refused_by_osv(&app.cluster)?;
     new.retain(|key| !known.advisories.contains(key));
     for some in new.chunks(PUBLIC_REPORTS_PER_COMMAND_MAX) {

@@ -42,7 +42,7 @@ pub(super) async fn settle_admin_token(cluster: Cluster, data_dir: PathBuf) {
         sleep(RETRY_INTERVAL).await;
     }
     let file_name = file.display();
-    match cluster.token(&token.hash()) {
+    match cluster.read().token(&token.hash()) {
         Ok(Some(_)) => tracing::warn!(
             file = %file_name,
             "this file contains the first admin token; store it in a safe place and delete the file"

@@ -16,11 +16,12 @@ impl Dismissals {
         let (audit, access, mut counting) = (cluster.audit(), cluster.access(), Vec::new());
         let in_force = audit.in_force(cluster.time_ms());
         for recorded in in_force.filter(|it| it.dismissal.packages.matches(id)) {
-            let Some(author) = cluster.account(&recorded.author)?.filter(|it| !it.disabled) else {
+            let Some(author) = cluster.read().account(&recorded.author)?.filter(|it| !it.disabled)
+            else {
                 continue;
             };
             let as_administrator = recorded.as_administrator && author.role == Role::Admin;
-            if as_administrator || access.includes(&cluster.owners(id)?, &author) {
+            if as_administrator || access.includes(&cluster.read().owners(id)?, &author) {
                 counting.push(RecordedDismissal { as_administrator, ..recorded.clone() });
             }
         }

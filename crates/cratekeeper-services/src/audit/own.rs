@@ -10,7 +10,7 @@ pub fn is_own(cluster: &Cluster, component: &Component) -> Result<bool, ReadErro
     let Some(id) = component.package_id().filter(|_| !component.is_public) else {
         return Ok(false);
     };
-    let package = cluster.package_parts(&id, &[PackagePart::Mark(&component.version)])?;
+    let package = cluster.read().package_parts(&id, &[PackagePart::Mark(&component.version)])?;
     Ok(package.is_some_and(|package| {
         let equal = package.equal_versions(id.format(), &component.version);
         equal.iter().any(|(_, known)| known.mark != Mark::Removed)

@@ -75,7 +75,7 @@ impl<'a> Examiner<'a> {
     pub fn new(app: &'a App) -> Result<Examiner<'a>, ReadError> {
         let now_ms = app.cluster.time_ms();
         let gap = Gap::of_advisories(&app.mirrors.osv, Format::Crate.into(), None, now_ms);
-        let policy = app.cluster.policy()?;
+        let policy = app.cluster.read().policy()?;
 
         Ok(Examiner {
             app,
@@ -108,13 +108,14 @@ impl<'a> Examiner<'a> {
     ) -> Result<Dependencies, ReadError> {
         let (cluster, format) = (&self.app.cluster, id.format());
         if let (StreamId::Crate(name), Ok(parsed)) = (id.stream(), Version::parse(version))
-            && let Some((_, facts)) = cluster.version(&name, &parsed)?
+            && let Some((_, facts)) = cluster.read().version(&name, &parsed)?
         {
             return self.of_crate(&facts);
         }
         if format.facts().is_in_osv
             && self.app.mirrors.public(format).is_some()
-            && let Some(package) = cluster.package_parts(id, &[PackagePart::Version(version)])?
+            && let Some(package) =
+                cluster.read().package_parts(id, &[PackagePart::Version(version)])?
             && let Some(known) = package.available(version)
         {
             return self.of_needs(format, &needs_of(cluster, format, known)?.packages).await;
@@ -286,7 +287,7 @@ impl<'a> Examiner<'a> {
         let Some(newest) = newest else {
             return Ok(None);
         };
-        let published = self.app.cluster.version(name, newest)?;
+        let published = self.app.cluster.read().version(name, newest)?;
         let fault =
             published.and_then(|(_, facts)| license_fault(&facts, &self.policy, self.now_ms));
         Ok(fault.map(|fault| Problem::new(Some(dependency), fault)))
@@ -298,10 +299,10 @@ impl<'a> Examiner<'a> {
             _ => None,
         };
         // This comes first, so that the next call notices what is written from now on.
-        let mut position = self.app.cluster.position(stream)?;
+        let mut position = self.app.cluster.read().position(stream)?;
         if let Some(public) = &public {
             // Both only grow, and so does their sum.
-            position += self.app.cluster.position(&StreamId::Upstream(public.clone()))?;
+            position += self.app.cluster.read().position(&StreamId::Upstream(public.clone()))?;
         }
         let (validity, policy) = ((position, self.until_ms), Arc::downgrade(&self.policy));
         let known = self.app.audit.known_choices.0.get(stream);
@@ -324,17 +325,18 @@ impl<'a> Examiner<'a> {
         let (cluster, policy, now_ms) = (&self.app.cluster, &self.policy, self.now_ms);
         match stream {
             StreamId::Crate(name) => {
-                let versions = cluster.versions(name)?.into_iter().map(|it| OwnVersion {
+                let versions = cluster.read().versions(name)?.into_iter().map(|it| OwnVersion {
                     withdrawn: it.yanked || it.removed,
                     version: it.version,
                     checksum: it.checksum,
                 });
-                let recorded = public.as_ref().map_or(Ok(None), |it| cluster.upstream_crate(it))?;
+                let recorded =
+                    public.as_ref().map_or(Ok(None), |it| cluster.read().upstream_crate(it))?;
                 let public = public.as_ref().zip(recorded.as_ref());
                 Ok(Choices::of_own(versions, public, policy, now_ms))
             }
             StreamId::Upstream(krate) => {
-                let recorded = cluster.upstream_crate(krate)?;
+                let recorded = cluster.read().upstream_crate(krate)?;
                 let mirror = self.app.mirrors.get(krate.upstream().as_str());
                 let is_on_crates_io = mirror.is_none_or(|it| it.lock_source().ends_with(CRATES_IO));
                 Ok(Choices::of_mirrored(krate, recorded.as_ref(), is_on_crates_io, policy, now_ms))
@@ -350,7 +352,7 @@ impl<'a> Examiner<'a> {
         let Some(mirror) = mirror.filter(|_| is_reported) else {
             return Ok(None);
         };
-        let name = self.app.cluster.crate_name(name)?;
+        let name = self.app.cluster.read().crate_name(name)?;
         Ok(name.and_then(|name| mirror.krate(&name.as_str().to_ascii_lowercase())))
     }
 }

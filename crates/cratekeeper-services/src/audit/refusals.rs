@@ -59,7 +59,7 @@ fn refusal_of_component(app: &App, component: &Component) -> Result<Option<Findi
 
     let Some((_, id)) = app.mirrors.public_id(format, name) else { return Ok(None) };
     let (policy, is_removed) =
-        (cluster.policy()?, cluster.is_public_version_removed(&id, version)?);
+        (cluster.read().policy()?, cluster.read().is_public_version_removed(&id, version)?);
     let rule =
         policy.about_public(&id, []).refusing_as_attack(version, is_removed, cluster.time_ms());
     Ok(rule.map(|it| finding(PublicAdvisory::of_refusal(format, id.name(), version, it))))
@@ -70,7 +70,7 @@ fn refusal_of_crate(app: &App, name: &str, version: Version) -> Result<Option<Fi
     let (crates_io, versions) = (app.mirrors.of(CRATES_IO).map(|it| &it.name), [version]);
     for krate in app.mirrors.all().filter_map(|it| it.krate(&name.to_ascii_lowercase())) {
         if (crates_io == Some(krate.upstream())
-            || app.cluster.position(&StreamId::Upstream(krate.clone()))? > 0)
+            || app.cluster.read().position(&StreamId::Upstream(krate.clone()))? > 0)
             && let Some((_, finding)) = refusal_of_crates(app, &krate, &versions)?
         {
             return Ok(Some(finding));
@@ -85,7 +85,7 @@ fn refusal_of_crates(
     krate: &UpstreamCrateId,
     versions: &[Version],
 ) -> Result<Option<(String, Finding)>, ReadError> {
-    let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
+    let (policy, now_ms) = (app.cluster.read().policy()?, app.cluster.time_ms());
     let (rules, removed) = (policy.about(krate), removed_versions(app, krate)?);
     let refusing = |it: &Version| rules.refusing_as_attack(it, removed.contains(it), now_ms);
 
@@ -103,13 +103,15 @@ fn refusal_of_crates(
 }
 
 fn removed_versions(app: &App, krate: &UpstreamCrateId) -> Result<Arc<[Version]>, ReadError> {
-    let (cache, position) =
-        (&app.audit.removed_versions.0, app.cluster.position(&StreamId::Upstream(krate.clone()))?);
+    let (cache, position) = (
+        &app.audit.removed_versions.0,
+        app.cluster.read().position(&StreamId::Upstream(krate.clone()))?,
+    );
     if let Some((_, known)) = cache.get(krate).filter(|it| it.0 == position) {
         return Ok(known);
     }
 
-    let recorded = app.cluster.upstream_crate(krate)?.unwrap_or_default().versions;
+    let recorded = app.cluster.read().upstream_crate(krate)?.unwrap_or_default().versions;
     let removed: Arc<[Version]> =
         recorded.into_iter().filter(|it| it.1.gone).map(|it| it.0).collect();
     cache.insert(krate.clone(), (position, Arc::clone(&removed)), size_of_val(&*removed));

@@ -74,7 +74,7 @@ impl Sboms {
     /// Waits a moment until the index has the lock files of all crates.
     pub(crate) async fn wait_for_crates(&self, cluster: &Cluster) {
         let writes = Some(cluster.package_writes());
-        if *self.crates_indexed.borrow() < writes && cluster.has_crates() {
+        if *self.crates_indexed.borrow() < writes && cluster.read().has_crates() {
             self.requested.send_modify(|_| {});
             wait_until(&self.crates_indexed, writes, patience(CRATES_WAIT_MAX)).await;
         }

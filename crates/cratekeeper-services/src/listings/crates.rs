@@ -26,7 +26,7 @@ impl Listings {
     ) -> Result<Option<Arc<ListedCrate>>, ReadError> {
         let stream = StreamId::Crate(name.clone());
         if let Some(known) = self.crates.get(name) {
-            let position = cluster.position(&stream)?;
+            let position = cluster.read().position(&stream)?;
             if position == known.position {
                 return Ok(Some(known));
             }
@@ -38,7 +38,7 @@ impl Listings {
         }
 
         let applied = *cluster.sequence().borrow();
-        let Some(summary) = cluster.krate(name)? else {
+        let Some(summary) = cluster.read().krate(name)? else {
             return Ok(None);
         };
         let last = cluster.stream_events(&stream, None, 1)?.pop();
@@ -70,7 +70,7 @@ impl ListedCrate {
             match &recorded.event {
                 Event::Crate(CrateEvent::VersionPublished { facts, .. }) => {
                     let name = summary.name.canonical();
-                    let Some((new, _)) = cluster.version(&name, &facts.version)? else {
+                    let Some((new, _)) = cluster.read().version(&name, &facts.version)? else {
                         return Ok(None);
                     };
                     summary.created_at_ms = summary.created_at_ms.min(new.published_at_ms);

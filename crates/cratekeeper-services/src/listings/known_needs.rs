@@ -81,7 +81,7 @@ impl KnownNeeds {
 impl Index {
     fn advance(&mut self, cluster: &Cluster) -> Result<Progress, ReadError> {
         // A snapshot can bring rows that are not prepared yet. What is read from them would stay wrong.
-        if !cluster.can_search()? {
+        if !cluster.read().can_search()? {
             return Ok(Progress::Blocked);
         }
         // Read first, so that a change in the meantime is not missed.
@@ -114,7 +114,7 @@ impl Index {
         // The index is for all visitors, so it ignores reading limits. Each answer applies them.
         let everything = Visibility::new(Arc::default(), None);
         for format in Format::ALL.into_iter().filter(|it| has_needs(*it)) {
-            let Some(all) = cluster.packages(format, &everything)? else {
+            let Some(all) = cluster.read().packages(format, &everything)? else {
                 return Ok(false);
             };
             self.unread.extend(all);
@@ -139,7 +139,7 @@ impl Index {
     }
 
     fn read(&mut self, cluster: &Cluster, id: &PackageId) -> Result<(), ReadError> {
-        let newest = cluster.newest_version(id)?;
+        let newest = cluster.read().newest_version(id)?;
         let needs = newest.map(|newest| needs_of_newest(cluster, id, &newest.version));
         let packages = needs.transpose()?.unwrap_or_default().packages;
         let ids = packages.iter().map(|it| PackageId::new(id.format(), &it.name));

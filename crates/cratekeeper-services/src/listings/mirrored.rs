@@ -63,7 +63,7 @@ impl Basis {
         policy: &Arc<Policy>,
     ) -> Result<Basis, ReadError> {
         Ok(Basis {
-            position: cluster.position(stream)?,
+            position: cluster.read().position(stream)?,
             policy: Arc::downgrade(policy),
             advisories: 0,
             until_ms: None,
@@ -109,7 +109,7 @@ impl Listings {
         cluster: &Cluster,
         krate: &UpstreamCrateId,
     ) -> Result<Option<Arc<ListedMirroredCrate>>, ReadError> {
-        let (policy, now_ms) = (cluster.policy()?, cluster.time_ms());
+        let (policy, now_ms) = (cluster.read().policy()?, cluster.time_ms());
         if policy.keeps_private(krate, false, now_ms) {
             return Ok(None);
         }
@@ -119,7 +119,7 @@ impl Listings {
             return Ok(known);
         }
 
-        let Some(recorded) = cluster.upstream_crate(krate)? else {
+        let Some(recorded) = cluster.read().upstream_crate(krate)? else {
             return Ok(None);
         };
         let all = CrateVerdicts::new(krate, &recorded, &policy, now_ms);
@@ -151,7 +151,7 @@ impl Listings {
         id: &PublicId,
         now_ms: u64,
     ) -> Result<VerdictSummary, ReadError> {
-        let policy = cluster.policy()?;
+        let policy = cluster.read().policy()?;
         let mut basis = Basis::of_public(cluster, osv, id, &policy)?;
         basis.until_ms = policy.next_end_ms(now_ms);
         let known = self.public_verdicts.get(id);
@@ -181,7 +181,7 @@ impl Listings {
         versions: &Arc<PublicVersions>,
         now_ms: u64,
     ) -> Result<Option<String>, ReadError> {
-        let (policy, among) = (cluster.policy()?, Arc::downgrade(versions));
+        let (policy, among) = (cluster.read().policy()?, Arc::downgrade(versions));
         let mut basis = Basis::of_public(cluster, osv, id, &policy)?;
         if let Some(known) = self.public_latest.get(id)
             && known.among.ptr_eq(&among)
@@ -243,7 +243,7 @@ impl PublicSummary {
             };
             let lasts = match &self.denied {
                 Some(version) => *version != file.version,
-                None if cluster.is_public_version_removed(id, &file.version)? => false,
+                None if cluster.read().is_public_version_removed(id, &file.version)? => false,
                 None => {
                     let only = with_only(file);
                     only.advisories.len() == self.advisory_count

@@ -46,7 +46,7 @@ impl Listings {
         let followed = known.as_ref().map(|it| it.follow(cluster, id));
         let found = match followed.transpose()?.flatten() {
             Some(package) => Some(package),
-            None => cluster.package(id)?,
+            None => cluster.read().package(id)?,
         };
 
         if let Some(package) = &found
@@ -84,7 +84,7 @@ impl Shortlist {
     /// Reads these versions, and those that have changed since. `None` if another one can be among the best by now.
     fn follow(&self, cluster: &Cluster, id: &PackageId) -> Result<Option<Arc<Package>>, ReadError> {
         let stream = id.stream();
-        let position = cluster.position(&stream)?;
+        let position = cluster.read().position(&stream)?;
         let Some(events) = events_between(cluster, &stream, self.position, position)? else {
             return Ok(None);
         };
@@ -92,7 +92,7 @@ impl Shortlist {
         let changed = events.iter().filter_map(|it| version_in(&it.event));
         let names = BTreeSet::from_iter(self.versions.keys().chain(changed));
         let parts = Vec::from_iter(names.into_iter().map(|it| PackagePart::Version(it)));
-        let read = cluster.package_parts(id, &parts)?;
+        let read = cluster.read().package_parts(id, &parts)?;
         let Some(package) = read.filter(|it| it.position == position) else {
             return Ok(None);
         };

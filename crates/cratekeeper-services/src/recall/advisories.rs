@@ -25,7 +25,7 @@ pub(super) fn add_downloaded(
     let mut warnings = Vec::from_iter(gaps(app).map(Warning::Advisories));
     let has_alias =
         question.advisories.iter().any(|id| id.starts_with("CVE-") || id.starts_with("GHSA-"));
-    if has_alias && app.cluster.policy()?.advisories.lacks_aliases() {
+    if has_alias && app.cluster.read().policy()?.advisories.lacks_aliases() {
         warnings.push(Warning::NoAliases);
     }
 
@@ -57,12 +57,12 @@ pub(super) fn downloaded(
 ) -> Result<Vec<(Package, String)>, ReadError> {
     let osv = &app.mirrors.osv;
     let mut found = Vec::new();
-    for id in app.cluster.public_packages()? {
+    for id in app.cluster.read().public_packages()? {
         let advisories = Vec::from_iter(osv.about(&id).into_iter().filter(&is_wanted));
         if advisories.is_empty() {
             continue;
         }
-        let recorded = app.cluster.public_package(&id)?.package;
+        let recorded = app.cluster.read().public_package(&id)?.package;
         let reports = reports(app, &id, &recorded)?;
         for version in recorded.used_versions() {
             let mut affecting = advisories.iter().filter(|it| it.affects(version));
@@ -74,12 +74,13 @@ pub(super) fn downloaded(
         }
     }
 
-    for id in app.cluster.used_crates()? {
+    for id in app.cluster.read().used_crates()? {
         let mut advisories = osv.about_component(Format::Crate.into(), None, id.lower_name());
         advisories.retain(&is_wanted);
         if !advisories.is_empty() {
-            let mut used =
-                BTreeSet::from_iter(app.cluster.uses(&id)?.iter().map(|it| it.version.to_string()));
+            let mut used = BTreeSet::from_iter(
+                app.cluster.read().uses(&id)?.iter().map(|it| it.version.to_string()),
+            );
             used.retain(|version| advisories.iter().any(|it| it.affects(version)));
             found.extend(used.into_iter().map(|it| (Package::Crate(id.clone()), it)));
         }

@@ -78,7 +78,7 @@ impl RecallScope {
     /// Returns whether the answer lists the releases of one of our packages.
     pub(super) fn lists(&self, cluster: &Cluster, id: &PackageId) -> Result<bool, ReadError> {
         if let RecallScope::Owner { account, .. } = self
-            && !cluster.access().includes(&cluster.owners(id)?, account)
+            && !cluster.access().includes(&cluster.read().owners(id)?, account)
         {
             return Ok(false);
         }

@@ -61,9 +61,9 @@ impl FormerUpstreams {
 }
 
 fn formats_of(cluster: &Cluster, upstream: &str) -> HashSet<Format> {
-    let public = cluster.public_packages().into_iter().flatten();
+    let public = cluster.read().public_packages().into_iter().flatten();
     let own = public.filter(|id| id.upstream().as_str() == upstream);
-    let mut crates = cluster.used_crates().into_iter().flatten();
+    let mut crates = cluster.read().used_crates().into_iter().flatten();
     let has_crates = crates.any(|id| id.upstream().as_str() == upstream);
     let formats = own.map(|id| id.format());
     formats.chain(has_crates.then_some(Format::Crate)).collect()

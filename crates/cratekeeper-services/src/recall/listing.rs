@@ -273,13 +273,13 @@ impl Listing {
             current.removed = is_retired || mark == Mark::Removed;
             return Ok(current);
         };
-        let mut tags = cluster.image_tags_of(&image, &digest, TAGS_MAX)?;
+        let mut tags = cluster.read().image_tags_of(&image, &digest, TAGS_MAX)?;
         tags.sort_by_key(|(tag, known)| (tag.as_str() == "latest", known.set_at_ms));
         current.tags = tags.iter().map(|(tag, _)| tag.to_string()).collect();
-        current.removed = tags.is_empty() && !cluster.has_image_manifest(&image, &digest)?;
+        current.removed = tags.is_empty() && !cluster.read().has_image_manifest(&image, &digest)?;
         if current.removed
             && let Some(retired) =
-                cluster.retired_manifest(&image, &digest)?.filter(|it| !it.is_expired)
+                cluster.read().retired_manifest(&image, &digest)?.filter(|it| !it.is_expired)
         {
             current.restorable = true;
             let restorable = restorable_tags(cluster, &image, &retired)?;
@@ -295,14 +295,14 @@ impl Listing {
     fn mark(&self, id: &PackageId, version: &str) -> Result<(Mark, bool), ReadError> {
         let cluster = &self.app.cluster;
         if let (StreamId::Crate(name), Ok(parsed)) = (id.stream(), Version::parse(version)) {
-            let mark = match cluster.version(&name, &parsed)? {
+            let mark = match cluster.read().version(&name, &parsed)? {
                 Some((known, _)) if !known.removed && known.yanked => Mark::Yanked,
                 Some((known, _)) if !known.removed => Mark::Usable,
                 _ => Mark::Removed,
             };
             return Ok((mark, false));
         }
-        let package = cluster.package_parts(id, &[PackagePart::Mark(version)])?;
+        let package = cluster.read().package_parts(id, &[PackagePart::Mark(version)])?;
         let known = package.as_ref().and_then(|it| it.versions.get(version));
         Ok(known.map_or((Mark::Removed, false), |known| match &known.retirement {
             Some(retirement) => (retirement.mark, true),

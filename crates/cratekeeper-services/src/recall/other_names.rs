@@ -40,7 +40,7 @@ pub(super) fn add_go_spellings(
     if wanted.is_empty() {
         return Ok(());
     }
-    for id in cluster.public_packages()? {
+    for id in cluster.read().public_packages()? {
         let asked = wanted.get(&id.stored().to_ascii_lowercase());
         let package = Package::Public(id);
         if let Some(asked) = asked.filter(|_| asker.may_ask_about(&package)) {
@@ -62,7 +62,7 @@ pub(super) fn add_folders(
         let Package::Own(id) = package else { continue };
         let mut only_folders = Vec::new();
         for (folder, inner) in packages_below(cluster, id)? {
-            let outer = cluster.package_parts(id, &[PackagePart::Mark(&folder)])?;
+            let outer = cluster.read().package_parts(id, &[PackagePart::Mark(&folder)])?;
             let is_version = outer.is_some_and(|it| it.versions.contains_key(&folder))
                 && asker.sees(cluster, id)?;
             let is_meant = |version: &VersionFilter| match version {
@@ -106,7 +106,7 @@ pub(super) fn about(
             Package::Public(public) if public.format() == Format::Npm => {
                 let id = public.package();
                 if !question.packages.contains_key(&Package::Own(id.clone()))
-                    && cluster.package_parts(id, &[])?.is_some()
+                    && cluster.read().package_parts(id, &[])?.is_some()
                     && asker.sees(cluster, id)?
                 {
                     ours.push(id.to_string());
@@ -166,7 +166,7 @@ fn namesakes(
     let is_meant = found.is_empty()
         || match package {
             Package::Own(id) => {
-                cluster.package_parts(id, &[])?.is_some() && asker.sees(cluster, id)?
+                cluster.read().package_parts(id, &[])?.is_some() && asker.sees(cluster, id)?
             }
             _ => !used_versions(cluster, package)?.is_empty(),
         };
@@ -176,10 +176,12 @@ fn namesakes(
 fn used_versions(cluster: &Cluster, package: &Package) -> Result<BTreeSet<String>, ReadError> {
     Ok(match package {
         Package::Public(id) => {
-            let files = cluster.public_package(id)?.package.files;
+            let files = cluster.read().public_package(id)?.package.files;
             files.into_values().map(|file| file.version).collect()
         }
-        Package::Crate(id) => (cluster.uses(id)?.iter().map(|it| it.version.to_string())).collect(),
+        Package::Crate(id) => {
+            (cluster.read().uses(id)?.iter().map(|it| it.version.to_string())).collect()
+        }
         Package::Own(_) | Package::Unmirrored(..) => BTreeSet::new(),
     })
 }
@@ -222,7 +224,8 @@ fn earlier_content(
     }
     let (mut named, mut earlier) = (BTreeSet::new(), Vec::new());
     for tag in &tags {
-        let known = (cluster.image_tag(image, tag)?).or(cluster.removed_image_tag(image, tag)?);
+        let known = (cluster.read().image_tag(image, tag)?)
+            .or(cluster.read().removed_image_tag(image, tag)?);
         named.extend(known.map(|it| it.digest));
     }
     for recorded in cluster.stream_events(&StreamId::Image(image.clone()), None, EVENTS_MAX)? {

@@ -152,7 +152,7 @@ fn unmirrored(app: &App, name: &str) -> Option<Ecosystem> {
 fn wrong_upstream(app: &App, id: &PublicId) -> Option<String> {
     let mirror = app.mirrors.public_named(id.upstream().as_str())?;
     let message = app.mirrors.wrong_upstream(mirror, id.name())?;
-    let recorded = app.cluster.public_package(id).ok()?;
+    let recorded = app.cluster.read().public_package(id).ok()?;
     recorded.package.files.is_empty().then_some(message)
 }
 

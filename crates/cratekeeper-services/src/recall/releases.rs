@@ -23,7 +23,7 @@ pub(super) fn visit_releases(
         let issuer = app.settings.domain.issuers.get(url)?;
         Some(Downloader::project(issuer, source).as_str().to_owned())
     };
-    app.cluster.visit_releases(since_ms, &name_project, visit)
+    app.cluster.read().visit_releases(since_ms, &name_project, visit)
 }
 
 /// Also returns the time at which the table was full. Older releases are in it only if a list of their package names a target.

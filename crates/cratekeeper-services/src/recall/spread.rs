@@ -44,10 +44,10 @@ pub fn spreads(app: &App, found: &MalwareInUse) -> Result<Vec<(Package, Spread)>
 }
 
 fn of_crate(app: &App, krate: &UpstreamCrateId) -> Result<Spread, ReadError> {
-    let policy = app.cluster.policy()?;
-    let (about, mut uses) = (policy.about(krate), app.cluster.uses(krate)?);
+    let policy = app.cluster.read().policy()?;
+    let (about, mut uses) = (policy.about(krate), app.cluster.read().uses(krate)?);
     uses.retain(|first| about.is_malicious(&first.version));
-    let Some(recorded) = app.cluster.upstream_crate(krate)? else {
+    let Some(recorded) = app.cluster.read().upstream_crate(krate)? else {
         return Ok(Spread::default());
     };
 
@@ -71,7 +71,7 @@ fn of_package(
     versions: &BTreeMap<String, BTreeSet<Downloader>>,
 ) -> Result<Spread, ReadError> {
     let verdicts =
-        PublicVerdicts::under(app.cluster.policy()?, &app.cluster, &app.mirrors.osv, id)?;
+        PublicVerdicts::under(app.cluster.read().policy()?, &app.cluster, &app.mirrors.osv, id)?;
     let mut spread = Spread::default();
     for (version, holders) in versions {
         let judged = verdicts.at(None, app.cluster.time_ms()).explain(version);

@@ -88,7 +88,7 @@ fn versions(
     id: &PackageId,
     is_downloaded: impl Fn(&str) -> bool,
 ) -> Result<Vec<Candidate>, ReadError> {
-    let package = cluster.package(id)?.unwrap_or_default();
+    let package = cluster.read().package(id)?.unwrap_or_default();
     let is_usable =
         |name: &&String| package.versions.get(*name).is_some_and(|it| it.mark == Mark::Usable);
     let choices = Choices::new(id.format(), package.versions.keys().filter(is_usable));
@@ -121,7 +121,7 @@ fn manifests(
     image: &ImageName,
     is_downloaded: impl Fn(&str) -> bool,
 ) -> Result<Vec<Candidate>, ReadError> {
-    let ImageInventory { manifests, keeps, .. } = cluster.image_inventory(image)?;
+    let ImageInventory { manifests, keeps, .. } = cluster.read().image_inventory(image)?;
     let is_needed = |digest: &str| is_downloaded(digest) || keeps.contains_key(digest);
     let mut candidates = Vec::new();
     for TaggedManifest { stored, tags } in manifests.into_values() {
@@ -133,7 +133,7 @@ fn manifests(
         let (name, is_container) =
             (manifest.digest.to_string(), manifest.kind() == ArtifactKind::Container);
         if (belongs && last_tag.is_none())
-            || !(is_container || cluster.sboms(&image.id(), &name)?.publisher.is_some())
+            || !(is_container || cluster.read().sboms(&image.id(), &name)?.publisher.is_some())
         {
             continue;
         }

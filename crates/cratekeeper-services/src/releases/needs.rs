@@ -53,7 +53,7 @@ pub fn dependent(
     id: PackageId,
     needed: &PackageId,
 ) -> Result<Option<Dependent>, ReadError> {
-    let Some(newest) = cluster.newest_version(&id)? else {
+    let Some(newest) = cluster.read().newest_version(&id)? else {
         return Ok(None);
     };
     let needs = needs_of_newest(cluster, &id, &newest.version)?;

@@ -18,7 +18,7 @@ pub(crate) fn packages_below(
         return Ok(Vec::new());
     }
     let prefix = format!("{}/", id.as_str());
-    let found = cluster.packages_below(&prefix, &Visibility::new(Arc::default(), None))?;
+    let found = cluster.read().packages_below(&prefix, &Visibility::new(Arc::default(), None))?;
     let with_folder = |inner: PackageId| {
         let folder = inner.as_str().strip_prefix(&prefix)?.split('/').next()?.to_owned();
         Some((folder, inner))

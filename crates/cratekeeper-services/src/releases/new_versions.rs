@@ -41,7 +41,9 @@ pub fn is_news(
         }
         _ => return Ok(!cluster.adds_files(recorded)?),
     }
-    let Some(package) = cluster.package_parts(id, &[PackagePart::Version(&upload.version)])? else {
+    let Some(package) =
+        cluster.read().package_parts(id, &[PackagePart::Version(&upload.version)])?
+    else {
         return Ok(false);
     };
     let Some(artifact) = Artifact::find(cluster, id, &package, &upload.version) else {

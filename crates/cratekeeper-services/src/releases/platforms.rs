@@ -42,7 +42,7 @@ pub async fn platforms<E: From<ReadError> + From<StoreError> + From<Rejection>>(
             return Err(Rejection::invalid(sentence).into());
         }
 
-        let manifest = cluster.image_manifest(image, &digest)?.map(|it| it.manifest);
+        let manifest = cluster.read().image_manifest(image, &digest)?.map(|it| it.manifest);
         let parts = match manifest.as_ref().filter(|it| it.media_type.is_index()) {
             Some(index) => platforms_in(&read_manifest(store, index).await?),
             None => Vec::new(),

@@ -9,10 +9,10 @@ pub fn tagged(
     image: &ImageName,
     tag: &Tag,
 ) -> Result<Option<ContentDigest>, ReadError> {
-    if let Some(current) = cluster.image_tag(image, tag)? {
+    if let Some(current) = cluster.read().image_tag(image, tag)? {
         return Ok(Some(current.digest));
     }
-    let retired = cluster.retired_tag(image, tag)?;
+    let retired = cluster.read().retired_tag(image, tag)?;
     Ok(retired.map(|it| it.stored.manifest.digest))
 }
 
@@ -24,7 +24,7 @@ pub fn restorable_tags(
 ) -> Result<Vec<String>, ReadError> {
     let mut tags = Vec::new();
     for tag in &retired.tags {
-        let last = cluster.removed_image_tag(image, tag)?;
+        let last = cluster.read().removed_image_tag(image, tag)?;
         if last.is_some_and(|it| it.digest == retired.stored.manifest.digest) {
             tags.push(tag.to_string());
         }

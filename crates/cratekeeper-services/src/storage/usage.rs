@@ -62,11 +62,11 @@ impl Usage {
     ) -> Result<Option<T>, ReadError> {
         let mut kept = self.shares.lock();
         let sequence = cluster.history()?.sequence;
-        if !cluster.knows_usage()? {
+        if !cluster.read().knows_usage()? {
             return Ok(None);
         }
 
-        let (access, policy) = (cluster.access(), cluster.policy()?);
+        let (access, policy) = (cluster.access(), cluster.read().policy()?);
         let usable = kept.take().filter(|it| {
             Arc::ptr_eq(&it.access, &access)
                 && it.policy.private_names == policy.private_names
@@ -74,7 +74,7 @@ impl Usage {
         });
         let (mut packages, changed) = match usable {
             Some(known) => (known.packages, changed_between(cluster, known.sequence, sequence)?),
-            None => (HashMap::new(), cluster.usage_of_packages()?),
+            None => (HashMap::new(), cluster.read().usage_of_packages()?),
         };
         for package in changed {
             match counting_team(&package, &access, &policy).cloned() {
@@ -101,19 +101,19 @@ fn changed_between(
             StreamId::Package(id) => id,
             _ => continue,
         };
-        changed.extend(cluster.package_usage(&id)?);
+        changed.extend(cluster.read().package_usage(&id)?);
     }
     Ok(changed)
 }
 
 /// Returns the team for which a package counts, or will count once it is created. `None` also while rows catch up.
 pub fn team_of(cluster: &Cluster, id: &PackageId) -> Result<Option<TeamName>, ReadError> {
-    if !cluster.knows_usage()? {
+    if !cluster.read().knows_usage()? {
         return Ok(None);
     }
 
-    let (access, policy) = (cluster.access(), cluster.policy()?);
-    let team = match (cluster.package_usage(id)?, access.namespace_of(id, &policy)) {
+    let (access, policy) = (cluster.access(), cluster.read().policy()?);
+    let team = match (cluster.read().package_usage(id)?, access.namespace_of(id, &policy)) {
         (Some(package), _) => counting_team(&package, &access, &policy).cloned(),
         (None, Some((_, NameOwner::Team(team)))) => Some(team.clone()),
         (None, Some(_)) => None,

@@ -337,7 +337,7 @@ impl<'a> Delivery<'a> {
             return Ok(None);
         }
         let parts = [PackagePart::Version(&upload.version)];
-        let package = self.app.cluster.package_parts(id, &parts)?;
+        let package = self.app.cluster.read().package_parts(id, &parts)?;
         let version = package.as_ref().and_then(|it| it.versions.get(&upload.version));
         let files = version.into_iter().flat_map(|known| known.files.values());
         let newest_ms = files.map(|file| file.published_at_ms).max();

@@ -33,7 +33,7 @@ impl ExpiringData {
         deletion: &ScheduledDeletion,
         recorded: &RecordedEvent,
     ) -> Result<Option<ExpiringData>, ReadError> {
-        let Some(id) = app.cluster.published_id(&recorded.stream)? else {
+        let Some(id) = app.cluster.read().published_id(&recorded.stream)? else {
             return Ok(None);
         };
         let mut versions = Vec::new();
@@ -74,11 +74,11 @@ pub(super) fn shown_name(
     let (Some(image), Ok(digest)) = (id.image(), ContentDigest::parse(release)) else {
         return Ok(Some(release.to_owned()));
     };
-    if let Some((tag, _)) = cluster.image_tags_of(&image, &digest, 1)?.first() {
+    if let Some((tag, _)) = cluster.read().image_tags_of(&image, &digest, 1)?.first() {
         return Ok(subject_of(tag.as_str()).is_none().then(|| tag.to_string()));
     }
 
-    let known = cluster.image_manifest(&image, &digest)?;
+    let known = cluster.read().image_manifest(&image, &digest)?;
     let belongs = known.is_some_and(|it| it.indexes > 0 || it.manifest.subject.is_some());
     Ok((!belongs).then(|| release.to_owned()))
 }

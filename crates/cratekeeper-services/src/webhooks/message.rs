@@ -73,7 +73,7 @@ impl Message {
         } else if is_part_of_another(cluster, webhook, recorded)? {
             None
         } else {
-            let id = cluster.published_id(&recorded.stream)?;
+            let id = cluster.read().published_id(&recorded.stream)?;
             id.map(|id| Data::Package(PackageData::new(&id, kind, recorded, public_url)))
         };
         let history = cluster.history()?.history;

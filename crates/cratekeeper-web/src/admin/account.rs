@@ -135,7 +135,7 @@ fn owned_by(
 ) -> Result<(Vec<PackageOwnership>, usize), ApiError> {
     let mut query = SearchQuery::parse(&format!("owner:{owner}"));
     query.formats = Format::ALL.to_vec();
-    let found = app.cluster.search(&query, skip, PACKAGES_PER_PAGE, visibility)?;
+    let found = app.cluster.read().search(&query, skip, PACKAGES_PER_PAGE, visibility)?;
     let found = found.ok_or_else(not_prepared)?;
     let mut packages = Vec::with_capacity(found.names.len());
     for id in &found.names {

@@ -100,10 +100,10 @@ fn read(app: &App, beginning: &str, after: Option<Login>) -> Result<Vec<Arc<Acco
     }
     let mut accounts = Vec::new();
     if let (Some(first), None) = (&first, &after) {
-        accounts.extend(app.cluster.account(first)?);
+        accounts.extend(app.cluster.read().account(first)?);
     }
     let after = after.or(first);
-    let later = app.cluster.accounts(after.as_ref(), ACCOUNTS_PER_PAGE + 1)?;
+    let later = app.cluster.read().accounts(after.as_ref(), ACCOUNTS_PER_PAGE + 1)?;
     let later = later.into_iter();
     accounts.extend(later.take_while(|it| it.login.as_str().starts_with(beginning)));
     Ok(accounts)

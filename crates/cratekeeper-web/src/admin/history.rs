@@ -68,7 +68,7 @@ async fn page(visit: &Visit) -> Result<String, ApiError> {
 
 fn load_event(app: &App, recorded: RecordedEvent) -> Result<ListedEvent, ApiError> {
     let krate = match &recorded.stream {
-        StreamId::Crate(name) => app.cluster.crate_name(name)?,
+        StreamId::Crate(name) => app.cluster.read().crate_name(name)?,
         StreamId::Account(_)
         | StreamId::Installation
         | StreamId::Upstream(_)
@@ -100,7 +100,7 @@ fn revoked_token(app: &App, recorded: &RecordedEvent) -> Result<Option<Token>, R
     else {
         return Ok(None);
     };
-    let account = app.cluster.account(login)?;
+    let account = app.cluster.read().account(login)?;
     Ok(account.and_then(|account| account.tokens.get(token).cloned()))
 }
 

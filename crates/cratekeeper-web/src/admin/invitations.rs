@@ -22,7 +22,7 @@ pub(super) async fn invite_newcomer(visit: &Visit, form: &Form) -> Result<NewInv
     let team = chosen_team(visit, form)?;
 
     // Even an account without tokens can own packages, such as that of a pipeline.
-    if visit.app.cluster.account(&login)?.is_some() {
+    if visit.app.cluster.read().account(&login)?.is_some() {
         unused_id(visit, &login, form)?;
         let message = format!(
             "the account `{login}` already exists; choose another login. If it is meant for this person, check its teams and create a link on the page of the account"
@@ -57,7 +57,7 @@ fn chosen_team(visit: &Visit, form: &Form) -> Result<Option<TeamName>, ApiError>
 /// that the administrator has sent must not stop working.
 fn unused_id(visit: &Visit, login: &Login, form: &Form) -> Result<TokenId, ApiError> {
     let token = TokenId::parse(form.text("id"))?;
-    let account = visit.app.cluster.account(login)?;
+    let account = visit.app.cluster.read().account(login)?;
     if account.is_some_and(|account| account.tokens.contains_key(&token)) {
         let message = "this form has already created a link, which cannot be shown again. If you did not copy it, create another one on the \
                        page of the account";

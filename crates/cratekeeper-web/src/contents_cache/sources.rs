@@ -155,7 +155,7 @@ pub(super) async fn read_image(
 
     let digest = manifest.configuration_digest();
     let known_blob = match &digest {
-        Some(digest) => app.cluster.image_blob(image, digest)?,
+        Some(digest) => app.cluster.read().image_blob(image, digest)?,
         None => None,
     };
     let blob = known_blob.filter(|blob| blob.bytes <= IMAGE_CONFIGURATION_BYTES_MAX);

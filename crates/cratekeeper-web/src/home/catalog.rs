@@ -37,7 +37,7 @@ fn newest(
 ) -> Result<Vec<ListedPackage>, ApiError> {
     let mut query = SearchQuery::parse("");
     (query.order, query.formats) = (SearchOrder::Updated, formats);
-    let found = app.cluster.search(&query, 0, limit, visibility)?;
+    let found = app.cluster.read().search(&query, 0, limit, visibility)?;
     let mut packages = Vec::with_capacity(limit);
     for name in found.ok_or_else(not_prepared)?.names {
         let listed = list_own(app, visibility, &PackageId::parse(&name)?)?;

@@ -70,7 +70,7 @@ fn most_used(
     query.formats = served(app);
     (query.order, query.downloads) = (SearchOrder::Use, app.downloads.recent());
     let found =
-        app.cluster.search(&query, 0, COMPARED_MAX, visibility)?.ok_or_else(not_prepared)?;
+        app.cluster.read().search(&query, 0, COMPARED_MAX, visibility)?.ok_or_else(not_prepared)?;
     let ids = found.names.iter().map(|name| PackageId::parse(name));
     Ok((found.total, ids.collect::<Result<_, _>>()?))
 }

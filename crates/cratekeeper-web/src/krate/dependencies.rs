@@ -42,7 +42,8 @@ async fn page(visit: &Visit, name: &str, version: Option<&str>) -> Result<String
         })
     });
     let previous = head.previous.as_ref().and_then(|it| find(&krate.versions, it));
-    let before = previous.map(|it| visit.app.cluster.version(&krate.name.canonical(), &it.version));
+    let before =
+        previous.map(|it| visit.app.cluster.read().version(&krate.name.canonical(), &it.version));
     let page = DependenciesPage {
         rows: rows.collect::<Result<_, ReadError>>()?,
         before: before.transpose()?.flatten().map(|(_, it)| needs(&it)),
@@ -67,7 +68,7 @@ fn source(app: &App, dependency: &Dependency) -> Result<DependencySource, ReadEr
     };
     // A mirrored crate only has a page after a build has used it through this registry.
     if let Some(StreamId::Upstream(krate)) = source_of(app, dependency)
-        && app.cluster.position(&StreamId::Upstream(krate.clone()))? > 0
+        && app.cluster.read().position(&StreamId::Upstream(krate.clone()))? > 0
     {
         return Ok(DependencySource::Mirrored(krate));
     }

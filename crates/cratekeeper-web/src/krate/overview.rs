@@ -92,7 +92,7 @@ fn logged(
     krate: &CrateName,
     version: &Version,
 ) -> Result<Option<LoggedVersion>, ReadError> {
-    let entry = app.cluster.log_entry(&krate.canonical(), version)?;
+    let entry = app.cluster.read().log_entry(&krate.canonical(), version)?;
     Ok(entry.map(|entry| {
         let number = app.cluster.log_number(&entry);
         let (source, commit, run) = match entry.job {

@@ -60,7 +60,7 @@ fn rows(
     let mut examiner = Examiner::new(app)?;
     for version in versions {
         let about = describe(app, krate, version)?;
-        let published = app.cluster.version(&canonical, &version.version)?;
+        let published = app.cluster.read().version(&canonical, &version.version)?;
         let usable = published.as_ref().filter(|_| about.mark == Mark::Usable);
         let problems = usable.map(|(_, facts)| examiner.problems(facts, visibility));
         rows.push(VersionRow {

@@ -54,7 +54,7 @@ pub(super) async fn list(
             rows,
             total,
             is_incomplete: all.incomplete,
-            contact: app.cluster.policy()?.contact.clone(),
+            contact: app.cluster.read().policy()?.contact.clone(),
         })
     });
     Ok((reading.await?, neighbors))
@@ -106,13 +106,13 @@ fn of_crate(app: &App, refusal: &Refusal) -> Result<Option<RefusalRemedy>, ApiEr
     else {
         return Ok(None);
     };
-    let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
+    let (policy, now_ms) = (app.cluster.read().policy()?, app.cluster.time_ms());
     let about = policy.about(&krate);
     if about.is_malicious(&version) {
         return Ok(Some(RefusalRemedy::Malware));
     }
 
-    let recorded = app.cluster.upstream_crate(&krate)?;
+    let recorded = app.cluster.read().upstream_crate(&krate)?;
     let known = recorded.as_ref().and_then(|it| it.versions.get(&version));
     let is_free = known.is_some_and(|it| about.verdict(&it.facts(), now_ms) == PolicyVerdict::Free);
     let is_allowed = is_free && !policy.keeps_private(&krate, false, now_ms);

@@ -52,9 +52,9 @@ pub(super) async fn list(
     visit
         .read(move |app, _| {
             let mut changes = pages.rule_authors.0.lock();
-            let last = app.cluster.position(&StreamId::Policy)?;
+            let last = app.cluster.read().position(&StreamId::Policy)?;
             // Read second, so that it has all rules of the events up to there.
-            let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
+            let (policy, now_ms) = (app.cluster.read().policy()?, app.cluster.time_ms());
             changes.follow(app, &policy, last)?;
 
             let (mut rules, access) = (changes.rules(&policy), app.cluster.access());

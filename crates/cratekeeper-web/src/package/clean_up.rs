@@ -21,7 +21,7 @@ const CHOSEN_MAX: usize = 40;
 
 /// Returns when the newest tag of an image was set, or 0.
 pub(super) fn newest_tag_ms(cluster: &Cluster, id: &PackageId) -> Result<u64, ReadError> {
-    let tags = id.image().map(|image| cluster.newest_tags(&image, None, 1)).transpose()?;
+    let tags = id.image().map(|image| cluster.read().newest_tags(&image, None, 1)).transpose()?;
     Ok(tags.unwrap_or_default().first().map_or(0, |(_, newest)| newest.set_at_ms))
 }
 
@@ -38,7 +38,9 @@ pub(super) async fn remove(
     // Someone may have pushed a tag through another node.
     catch_up(&visit.app).await?;
     let name = image.clone();
-    let all = visit.read(move |app, _| Ok(manifests(&app.cluster.image_inventory(&name)?))).await?;
+    let all = visit
+        .read(move |app, _| Ok(manifests(&app.cluster.read().image_inventory(&name)?)))
+        .await?;
     let graph = ManifestGraph::new(&all);
     let mut left = Vec::from_iter((0..all.len()).filter(|at| chosen.contains(&all[*at].name)));
     for &at in &left {
@@ -124,8 +126,11 @@ fn objection(
     if let Some(reason) = &manifest.kept {
         return Ok(Some(format!("is kept (“{reason}”); stop keeping it first")));
     }
-    let tags =
-        cluster.image_tags_of(image, &ContentDigest::parse(&manifest.name)?, MANIFEST_TAGS_MAX)?;
+    let tags = cluster.read().image_tags_of(
+        image,
+        &ContentDigest::parse(&manifest.name)?,
+        MANIFEST_TAGS_MAX,
+    )?;
     let new = tags
         .iter()
         .find(|(tag, known)| known.set_at_ms > seen_ms && subject_of(tag.as_str()).is_none());

@@ -44,7 +44,7 @@ impl Inside {
         // Someone may have copied only some platforms of a public image.
         let mut platforms = Vec::new();
         for (name, digest) in of_tag.image.iter().flat_map(|it| &it.platforms) {
-            if app.cluster.has_image_manifest(image, digest)? {
+            if app.cluster.read().has_image_manifest(image, digest)? {
                 platforms.push((name.clone(), *digest));
             }
         }
@@ -52,7 +52,7 @@ impl Inside {
         let common = || platforms.iter().find(|(name, _)| name == COMMON_PLATFORM);
         let shown = chosen.or_else(common).or(platforms.first());
         let part = match shown {
-            Some((_, digest)) => app.cluster.image_manifest(image, digest)?,
+            Some((_, digest)) => app.cluster.read().image_manifest(image, digest)?,
             None => None,
         };
         let Some(part) = part else {
@@ -89,7 +89,7 @@ pub(super) async fn page(
     };
     let known = match (&tag, &digest) {
         (Some(tag), _) => manifest_of(app, &image, tag)?,
-        (None, Some(digest)) => app.cluster.image_manifest(&image, digest)?,
+        (None, Some(digest)) => app.cluster.read().image_manifest(&image, digest)?,
         // This page says that there are no tags.
         (None, None) => return tags::page(visit, open, image).await,
     };
@@ -137,8 +137,8 @@ fn manifest_of(
     image: &ImageName,
     tag: &Tag,
 ) -> Result<Option<StoredManifest>, ReadError> {
-    let known = app.cluster.image_tag(image, tag)?;
-    known.map_or(Ok(None), |known| app.cluster.image_manifest(image, &known.digest))
+    let known = app.cluster.read().image_tag(image, tag)?;
+    known.map_or(Ok(None), |known| app.cluster.read().image_manifest(image, &known.digest))
 }
 
 fn platforms(
@@ -178,7 +178,7 @@ fn attachments(
     let attestations = contents.map(|contents| contents.attestations.as_slice());
     let built = attestations.unwrap_or_default().iter();
     for (_, attestation) in built.filter(|(about, _)| *about == shown) {
-        let known = app.cluster.image_manifest(image, attestation)?;
+        let known = app.cluster.read().image_manifest(image, attestation)?;
         let kind = "Attestation of the build".to_owned();
         found.manifests.extend(known.map(|known| (kind, known)));
     }

@@ -111,7 +111,7 @@ impl OpenPackage {
         }
         let known = shown.and_then(|version| package.versions.get_key_value(version));
         let described = known.map(|(version, known)| describe(app, version, known));
-        let last = app.cluster.newest_version(id)?;
+        let last = app.cluster.read().newest_version(id)?;
         let mut choice: Vec<String> = usable(package).cloned().collect();
         sort_highest_first(format, &mut choice);
         choice.truncate(PackageHead::CHOICE_MAX);
@@ -139,9 +139,9 @@ impl OpenPackage {
         let shown = match asked.map(Tag::parse).transpose()? {
             Some(tag) => {
                 let missing = format!("the image `{image}` has no tag `{tag}`");
-                let known = cluster.image_tag(image, &tag)?;
+                let known = cluster.read().image_tag(image, &tag)?;
                 if known.is_none()
-                    && let Some(retired) = cluster.retired_tag(image, &tag)?
+                    && let Some(retired) = cluster.read().retired_tag(image, &tag)?
                 {
                     return Err(ApiError::missing(retired.refusal(image, tag.as_str())));
                 }
@@ -160,7 +160,7 @@ impl OpenPackage {
             });
         }
         // A signed image can have two more tags for what is attached to it.
-        let tags = cluster.newest_tags(image, None, 3 * PackageHead::CHOICE_MAX)?;
+        let tags = cluster.read().newest_tags(image, None, 3 * PackageHead::CHOICE_MAX)?;
         let by_people = set_by_people(cluster, image, tags)?.into_iter();
         let choice = by_people.map(|(tag, stored)| (tag.to_string(), stored.set_at_ms));
         head.choice = choice.take(PackageHead::CHOICE_MAX).collect();

@@ -89,10 +89,10 @@ fn removed_tags(
     for EventRow { recorded, .. } in events {
         if let Event::Image(ImageEvent::TagRemoved { tag, digest }) = &recorded.event
             && seen.insert(tag)
-            && let Some(last) = app.cluster.removed_image_tag(image, tag)?
+            && let Some(last) = app.cluster.read().removed_image_tag(image, tag)?
             // A page with earlier events can show a removal that is not the last one.
             && last.digest == *digest
-            && (is_recent(app, recorded) || app.cluster.has_image_manifest(image, digest)?)
+            && (is_recent(app, recorded) || app.cluster.read().has_image_manifest(image, digest)?)
         {
             removed.insert(recorded.sequence, tag.clone());
         }

@@ -126,10 +126,10 @@ pub(crate) fn command_elements(
 
 /// Returns the size of all versions, if this node knows it.
 fn total_bytes(app: &App, id: &PackageId) -> Result<Option<u64>, ReadError> {
-    if !app.cluster.knows_usage()? {
+    if !app.cluster.read().knows_usage()? {
         return Ok(None);
     }
-    Ok(app.cluster.package_usage(id)?.map(|it| it.history.now()))
+    Ok(app.cluster.read().package_usage(id)?.map(|it| it.history.now()))
 }
 
 /// Everyone who can read a package may see the names of its owners, and the members of teams.
@@ -143,7 +143,7 @@ fn contacts(app: &App, head: &PackageHead) -> Result<Contacts, ReadError> {
 fn contact(app: &App, owner: Owner, publisher: Option<&Login>) -> Result<Contact, ReadError> {
     let access = app.cluster.access();
     let (account, team) = match &owner {
-        Owner::Account(login) => (app.cluster.account(login)?, None),
+        Owner::Account(login) => (app.cluster.read().account(login)?, None),
         Owner::Team(name) => (None, access.teams.get(name)),
     };
     let members = team.into_iter().flat_map(|team| team.members.keys());

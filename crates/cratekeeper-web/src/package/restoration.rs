@@ -38,7 +38,7 @@ pub(super) async fn restore(
     // Someone may have pushed other content since, through another node.
     catch_up(app).await?;
     let digest = last_content(app, image, tag)?;
-    if !app.cluster.has_image_manifest(image, &digest)? {
+    if !app.cluster.read().has_image_manifest(image, &digest)? {
         let name = image.clone();
         let removed = read_blocking(app, move |app| Ok(removed_with_parts(app, &name, digest)?));
         for manifest in removed.await? {
@@ -49,7 +49,7 @@ pub(super) async fn restore(
     }
     // That can take a while, and a release may have got the tag in the meantime.
     let content = last_content(app, image, tag)?;
-    let stored = app.cluster.image_manifest(image, &content)?;
+    let stored = app.cluster.read().image_manifest(image, &content)?;
     let known = stored.ok_or_else(|| {
         ApiError::missing(format!(
             "cannot restore the tag `{tag}`: its content was removed more than a day ago; push it again"
@@ -62,7 +62,7 @@ pub(super) async fn restore(
 
 /// Returns what a removed tag has named.
 fn last_content(app: &App, image: &ImageName, tag: &Tag) -> Result<ContentDigest, ApiError> {
-    match app.cluster.removed_image_tag(image, tag)? {
+    match app.cluster.read().removed_image_tag(image, tag)? {
         Some(removed) => Ok(removed.digest),
         None => Err(ApiError::missing(format!("cannot restore the tag `{tag}`: it exists again"))),
     }
@@ -109,7 +109,7 @@ fn removed_with_parts(
     let (mut found, mut wanted) = (BTreeMap::new(), vec![digest]);
     while let Some(next) = wanted.pop() {
         if let Some(sequence) = removals.remove(&next)
-            && !app.cluster.has_image_manifest(image, &next)?
+            && !app.cluster.read().has_image_manifest(image, &next)?
             && let Some(manifest) = last_push(app, image, next)?
         {
             wanted.extend(manifest.manifests());

@@ -23,7 +23,7 @@ impl OpenPackage {
         let release =
             match (head.id.image(), head.version().filter(|_| !self.package.keeps.is_empty())) {
                 (Some(image), Some(tag)) => {
-                    let stored = app.cluster.image_tag(&image, &Tag::parse(tag)?)?;
+                    let stored = app.cluster.read().image_tag(&image, &Tag::parse(tag)?)?;
                     stored.map(|it| it.digest.to_string())
                 }
                 (_, version) => version.map(str::to_owned),

@@ -38,13 +38,13 @@ pub(super) async fn page(
     let is_first = after.is_none();
     let removed = match Tag::parse(visit.done()) {
         Ok(tag) if open.may_yank(visit) => {
-            visit.app.cluster.removed_image_tag(&image, &tag)?.map(|_| tag)
+            visit.app.cluster.read().removed_image_tag(&image, &tag)?.map(|_| tag)
         }
         _ => None,
     };
     let reading = visit.read(move |app, _| {
         let cluster = &app.cluster;
-        let mut tags = cluster.newest_tags(&image, after.as_ref(), PAGE_ROWS_MAX + 1)?;
+        let mut tags = cluster.read().newest_tags(&image, after.as_ref(), PAGE_ROWS_MAX + 1)?;
         let has_more = tags.len() > PAGE_ROWS_MAX;
         tags.truncate(PAGE_ROWS_MAX);
         let last = tags.last().filter(|_| has_more).map(|(tag, _)| tag.clone());
@@ -74,9 +74,10 @@ pub(super) async fn overview(
     let reading = visit.read(move |app, _| {
         let (cluster, downloads) = (&app.cluster, app.downloads.of(&image.id()));
         let mut rows = Rows::new(app, &image, &downloads);
-        let stored = tag.as_ref().map(|tag| cluster.image_tag(&image, tag));
+        let stored = tag.as_ref().map(|tag| cluster.read().image_tag(&image, tag));
         let shown = tag.zip(stored.transpose()?.flatten());
-        let newest = rows.list(cluster.newest_tags(&image, None, PAGE_ROWS_MAX)?, NEWEST_MAX)?;
+        let newest =
+            rows.list(cluster.read().newest_tags(&image, None, PAGE_ROWS_MAX)?, NEWEST_MAX)?;
         Ok((shown.map(|shown| rows.read(shown)).transpose()?, newest))
     });
     let (shown, newest) = reading.await?;
@@ -120,9 +121,9 @@ async fn describe(
     image: &ImageName,
 ) -> Result<Option<Inside>, ApiError> {
     let app = &visit.app;
-    let stored = shown_tag(head).map(|tag| app.cluster.image_tag(image, &tag));
+    let stored = shown_tag(head).map(|tag| app.cluster.read().image_tag(image, &tag));
     let digest = stored.transpose()?.flatten().map(|it| it.digest);
-    let known = digest.map(|digest| app.cluster.image_manifest(image, &digest));
+    let known = digest.map(|digest| app.cluster.read().image_manifest(image, &digest));
     let Some(manifest) = known.transpose()?.flatten() else {
         return Ok(None);
     };
@@ -208,7 +209,7 @@ impl<'a> Rows<'a> {
     }
 
     fn facts(&mut self, digest: &ContentDigest) -> Result<Facts, ReadError> {
-        let manifest = self.app.cluster.image_manifest(self.image, digest)?;
+        let manifest = self.app.cluster.read().image_manifest(self.image, digest)?;
         Ok(Facts {
             artifact_type: manifest.and_then(|it| it.manifest.artifact_type),
             bytes: self.reader.total_bytes(*digest)?,

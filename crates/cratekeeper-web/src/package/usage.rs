@@ -60,7 +60,7 @@ pub(super) fn users(
     }
     Ok(match id.stream() {
         StreamId::Crate(name) => {
-            let all = cluster.dependents(&name, None, visibility)?;
+            let all = cluster.read().dependents(&name, None, visibility)?;
             all.map(|all| all.into_iter().map(User::Crate).collect())
         }
         _ => {
@@ -83,7 +83,7 @@ pub(super) fn choices(
     id: &PackageId,
 ) -> Result<Choices, ApiError> {
     if let StreamId::Crate(name) = id.stream() {
-        let versions = app.cluster.versions(&name)?.into_iter();
+        let versions = app.cluster.read().versions(&name)?.into_iter();
         let usable = versions.filter(|it| !it.yanked && !it.removed);
         let texts = usable.map(|it| it.version.to_string());
         return Ok(Choices::new(Format::Crate, texts));

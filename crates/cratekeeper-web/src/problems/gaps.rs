@@ -22,7 +22,7 @@ pub(super) async fn find(visit: &Visit) -> Result<Gaps, ApiError> {
     for format in BTreeSet::from_iter(mirrored.chain([Format::Npm])) {
         known.extend(packages(app, format, visit.visibility()).await?);
     }
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    let (access, policy) = (app.cluster.access(), app.cluster.read().policy()?);
     let opening = known.iter().filter(|it| access.opens_scope(it, &policy));
     // A package keeps its whole scope private.
     let exposing = known.iter().filter(|it| {
@@ -56,7 +56,7 @@ fn shadowed(app: &App) -> Result<Vec<String>, ApiError> {
 
 /// Returns the upstreams of public packages whose malware no rule refuses.
 fn unprotected(app: &App) -> Result<Vec<String>, ReadError> {
-    let policy = app.cluster.policy()?;
+    let policy = app.cluster.read().policy()?;
     let is_unprotected = |mirror: &&Arc<PublicMirror>| {
         let (upstream, format) = (mirror.name.as_str(), mirror.upstream.format());
         let mut rules = policy.rules.values();

@@ -135,9 +135,9 @@ fn read(
     asked: Option<&str>,
     now_ms: u64,
 ) -> Result<Listing, ApiError> {
-    let recorded = app.cluster.upstream_crate(&krate)?;
+    let recorded = app.cluster.read().upstream_crate(&krate)?;
     let recorded = recorded.ok_or_else(|| not_used_yet(app, &krate))?;
-    let policy = app.cluster.policy()?;
+    let policy = app.cluster.read().policy()?;
     let verdicts = CrateVerdicts::new(&krate, &recorded, &policy, now_ms);
     let default = verdicts.newest_usable().map(|it| number(it).to_string());
     let mut versions = verdicts.versions.clone();
@@ -156,7 +156,7 @@ fn read(
         None => all.max_by_key(|it| (!it.recorded.line.yanked, number(it).rank())),
     };
     let answer = shown.map(|it| answer(&krate, &policy, it, is_private, now_ms));
-    let uses = app.cluster.uses(&krate)?;
+    let uses = app.cluster.read().uses(&krate)?;
     let mut users: BTreeMap<&Version, BTreeSet<&Login>> = BTreeMap::new();
     for first in &uses {
         users.entry(&first.version).or_default().extend(&first.login);

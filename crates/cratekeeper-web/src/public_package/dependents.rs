@@ -67,17 +67,17 @@ fn row(
     needed: &StreamId,
     choices: &mut Choices,
 ) -> Result<Option<DependentRow>, ApiError> {
-    let Some((_, facts)) = app.cluster.version(&name, &version)? else {
+    let Some((_, facts)) = app.cluster.read().version(&name, &version)? else {
         return Ok(None);
     };
     let mut all = facts.dependencies.into_iter();
     let dependency =
         all.find(|it| it.is_for_users() && source_of(app, it).as_ref() == Some(needed));
-    let dependents = app.cluster.count_dependents(&name, visibility)?;
+    let dependents = app.cluster.read().count_dependents(&name, visibility)?;
     let dependent = Dependent {
         name: facts.name,
         version,
-        owners: app.cluster.owners(&name.id())?.into_iter().collect(),
+        owners: app.cluster.read().owners(&name.id())?.into_iter().collect(),
         only_dev: false,
         dependents: u32::try_from(dependents.unwrap_or_default()).unwrap_or(u32::MAX),
     };

@@ -68,9 +68,9 @@ async fn load(
 }
 
 fn read(app: &App, krate: &UpstreamCrateId, now_ms: u64) -> Result<Recorded, ApiError> {
-    let recorded = app.cluster.upstream_crate(krate)?;
+    let recorded = app.cluster.read().upstream_crate(krate)?;
     let recorded = recorded.ok_or_else(|| not_used_yet(app, krate))?;
-    let policy = app.cluster.policy()?;
+    let policy = app.cluster.read().policy()?;
     let verdicts = CrateVerdicts::new(krate, &recorded, &policy, now_ms);
     let newest = verdicts.newest_usable().or(verdicts.versions.last());
     let newest = newest.ok_or_else(|| not_used_yet(app, krate))?;

@@ -14,7 +14,7 @@ pub(super) fn unrefused(
     visibility: &Visibility,
     versions: &[RecalledVersion],
 ) -> Result<Vec<String>, ApiError> {
-    let (policy, mut names) = (app.cluster.policy()?, Vec::new());
+    let (policy, mut names) = (app.cluster.read().policy()?, Vec::new());
     for recalled in versions {
         if !stays_refused(&policy, recalled) && is_mirrored(app, visibility, &recalled.id)? {
             names.push(recalled.name());

@@ -129,7 +129,7 @@ fn named_in(app: &App, mirror: &PublicMirror, name: &str) -> Option<PublicId> {
 
 /// Returns whether an advisory reports malware in any version of the public crate with this name.
 fn is_reported(app: &App, name: &str) -> Result<bool, ApiError> {
-    let (name, policy) = (CrateName::parse(name)?.canonical(), app.cluster.policy()?);
+    let (name, policy) = (CrateName::parse(name)?.canonical(), app.cluster.read().policy()?);
     Ok(policy.advisories.about(name.as_str()).iter().any(|it| it.kind == AdvisoryKind::Malicious))
 }
 
@@ -142,7 +142,7 @@ fn public(
 ) -> Result<UpstreamMatches, ApiError> {
     let mut found = UpstreamMatches::default();
     for id in ids {
-        let known = app.cluster.public_packages_beginning(&id, PUBLIC_MAX)?;
+        let known = app.cluster.read().public_packages_beginning(&id, PUBLIC_MAX)?;
         for other in known.iter().filter(|other| **other != id) {
             found.used.extend(list(app, visibility, other, now_ms)?);
         }
@@ -212,7 +212,7 @@ fn mirror_for(visit: &Visit, name: &str) -> Result<Option<UpstreamName>, ApiErro
     {
         return Ok(None);
     }
-    let policy = app.cluster.policy()?;
+    let policy = app.cluster.read().policy()?;
     let mut mirrors = app.mirrors.all().filter(|mirror| !mirror.is_offline());
     let mirror = mirrors.find(|mirror| {
         let krate = mirror.krate(&name.to_ascii_lowercase());

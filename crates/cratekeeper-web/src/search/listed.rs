@@ -48,7 +48,7 @@ pub(crate) fn list_own(
     };
     if let Some(image) = id.image() {
         if let Some((tag, stored)) = newest_tag(&app.cluster, &image)? {
-            let manifest = app.cluster.image_manifest(&image, &stored.digest)?;
+            let manifest = app.cluster.read().image_manifest(&image, &stored.digest)?;
             listed.artifact_type = manifest.and_then(|it| it.manifest.artifact_type);
             listed.version = Some(tag.to_string());
             listed.time_ms = Some(stored.set_at_ms);
@@ -75,7 +75,7 @@ fn tagged_instead(
     let Some(tagged) = package.dist_tags.get("latest").filter(|it| *it != newest) else {
         return Ok(None);
     };
-    let read = app.cluster.package_parts(id, &[PackagePart::Version(tagged)])?;
+    let read = app.cluster.read().package_parts(id, &[PackagePart::Version(tagged)])?;
     let known = read.as_ref().and_then(|it| it.versions.get(tagged));
     Ok(known.filter(|it| it.mark == Mark::Usable).map(|known| {
         let times = known.files.values().map(|it| it.published_at_ms);
@@ -96,10 +96,10 @@ fn list_crate(
         return Ok(None);
     };
     let (id, canonical) = (krate.name.id(), name.canonical());
-    let facts = app.cluster.version(&canonical, &newest.version)?;
+    let facts = app.cluster.read().version(&canonical, &newest.version)?;
     let (description, keywords) =
         facts.map(|(_, facts)| (facts.description, facts.keywords)).unwrap_or_default();
-    let dependents = app.cluster.count_dependents(&canonical, visibility)?;
+    let dependents = app.cluster.read().count_dependents(&canonical, visibility)?;
     Ok(Some(ListedPackage {
         version: Some(newest.version.to_string()),
         time_ms: Some(newest.published_at_ms),
@@ -147,6 +147,6 @@ pub(super) fn usability(verdicts: VerdictSummary) -> Usability {
 
 /// Returns whether a namespace of the company or of a team contains the name of a crate.
 pub(super) fn is_reserved(app: &App, name: &CanonicalName) -> Result<bool, ApiError> {
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    let (access, policy) = (app.cluster.access(), app.cluster.read().policy()?);
     Ok(!access.leaves_to_public(&name.id(), &policy, false, false))
 }

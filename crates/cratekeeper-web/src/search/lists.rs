@@ -97,7 +97,7 @@ fn search(
     limit: usize,
 ) -> Result<PackageMatches, ApiError> {
     query.downloads = app.downloads.recent();
-    let found = app.cluster.search(&query, skip, limit, visibility)?;
+    let found = app.cluster.read().search(&query, skip, limit, visibility)?;
     let found = found.ok_or_else(not_prepared)?;
     let mut packages = Vec::with_capacity(found.names.len());
     for name in &found.names {
@@ -124,7 +124,7 @@ pub(super) async fn unusable(
         .read(move |app, visibility| {
             let mut packages = Vec::new();
             for format in formats {
-                let found = app.cluster.packages(format, visibility)?;
+                let found = app.cluster.read().packages(format, visibility)?;
                 packages.extend(found.ok_or_else(not_prepared)?);
             }
             packages.truncate(PACKAGES_PER_PAGE);

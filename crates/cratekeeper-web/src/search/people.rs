@@ -43,7 +43,7 @@ pub(super) fn find(
                 if !is_admin && !is_own && !is_member && packages == 0 {
                     continue;
                 }
-                let Some(account) = cluster.account(login)? else {
+                let Some(account) = cluster.read().account(login)? else {
                     continue;
                 };
                 shown_name(&visit.app, &account)

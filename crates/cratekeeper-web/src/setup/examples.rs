@@ -69,7 +69,7 @@ fn most_used(app: &App, format: Format, prefix: &str) -> Vec<PackageId> {
 
 fn first_by_name(app: &App, format: Format, prefix: &str) -> Result<Vec<PackageId>, ApiError> {
     let seen = RefCell::new(Vec::new());
-    app.cluster.has_package_below(prefix, |id| {
+    app.cluster.read().has_package_below(prefix, |id| {
         let mut seen = seen.borrow_mut();
         seen.push(id.clone());
         Ok(seen.len() == TRIED_MAX)
@@ -88,7 +88,7 @@ fn is_for_usual_client(app: &App, id: &PackageId) -> Result<bool, ApiError> {
     let Some((_, tag)) = newest_tag(&app.cluster, &image)? else {
         return Ok(false);
     };
-    let stored = app.cluster.image_manifest(&image, &tag.digest)?;
+    let stored = app.cluster.read().image_manifest(&image, &tag.digest)?;
     let artifact_type = stored.and_then(|it| it.manifest.artifact_type);
     Ok(artifact_type.is_none_or(|it| CONTAINER_TYPES.contains(&it.as_str())))
 }

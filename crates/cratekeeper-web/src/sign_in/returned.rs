@@ -259,14 +259,14 @@ pub(super) async fn find_account(
     app: &App,
     identity: &IdentityHash,
 ) -> Result<(Option<Login>, Option<Arc<Account>>), ApiError> {
-    let mut linked = app.cluster.linked_account(identity)?;
+    let mut linked = app.cluster.read().linked_account(identity)?;
     if linked.is_none() {
         // Another node may have just linked it.
         app.cluster.barrier(Instant::now() + TIMEOUT).await?;
-        linked = app.cluster.linked_account(identity)?;
+        linked = app.cluster.read().linked_account(identity)?;
     }
     let account = match &linked {
-        Some(login) => app.cluster.account(login)?,
+        Some(login) => app.cluster.read().account(login)?,
         None => None,
     };
     let account = account.filter(|account| account.identity == Some(*identity));

@@ -38,7 +38,7 @@ pub(crate) fn rules_for(app: &App, id: &PackageId) -> Vec<RetentionRule> {
 }
 
 fn visible_rules(app: &App, visibility: &Visibility) -> Result<Vec<RetentionRule>, ReadError> {
-    let all = app.cluster.usage_of_packages()?.into_iter();
+    let all = app.cluster.read().usage_of_packages()?.into_iter();
     let visible = all.filter(|it| !visibility.hides(&it.id, &it.owners));
     let ids: Vec<PackageId> = visible.map(|it| it.id).collect();
     Ok(narrowed(app, |pattern| ids.iter().any(|id| pattern.matches(id))))

@@ -39,7 +39,7 @@ pub(super) async fn contents(
     // Platforms often share a list.
     let mut read = BTreeMap::<_, ListFacts>::new();
     for part in parts {
-        let sboms = app.cluster.sboms(id, &part.release)?;
+        let sboms = app.cluster.read().sboms(id, &part.release)?;
         if sboms.uses_packaged_lock(id) {
             return Ok(contents_of_tarball(app, id, &part.release).await);
         }

@@ -48,7 +48,7 @@ pub(crate) async fn get(
     let (id, name) = (request.public_id()?, request.required("file")?);
     let missing = || ApiError::missing("this registry has not stored the file");
     let App { cluster, store, .. } = &*request.app;
-    let file = cluster.public_file(&id, &name)?.ok_or_else(missing)?;
+    let file = cluster.read().public_file(&id, &name)?.ok_or_else(missing)?;
     let object = file.object.ok_or_else(missing)?;
     let reading = store.read_object(&object, 0..file.bytes, Some(file.checksum));
     Ok(binary(Body::from_stream(reading.await?)))
@@ -94,7 +94,7 @@ pub(crate) async fn put(
         license: parameter(request.uri.query(), "license").unwrap_or_default(),
         object: None,
     };
-    let known = app.cluster.public_file(&id, &file.name)?;
+    let known = app.cluster.read().public_file(&id, &file.name)?;
     if known.as_ref().is_some_and(|it| it.checksum != file.checksum) {
         return Err(not_recorded(&id, &file));
     }
@@ -187,7 +187,7 @@ async fn record(
     }
     // The leader leaves out what it cannot record, and what another import has just brought.
     catch_up(app).await?;
-    match app.cluster.public_file(&id, &file.name)? {
+    match app.cluster.read().public_file(&id, &file.name)? {
         Some(other) if other.checksum == file.checksum && other.object.is_some() => Ok(()),
         Some(_) | None => Err(not_recorded(&id, &file)),
     }

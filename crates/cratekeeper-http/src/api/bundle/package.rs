@@ -48,7 +48,7 @@ pub(crate) async fn get(
     let (app, mirror, id) = (&request.app, &request.mirror, request.public_id()?);
     let (since_ms, time_ms) = (request.since_ms()?, app.cluster.time_ms());
     let has_new_document = mirror.documents.has_changed(&id, since_ms).await?;
-    let recorded = app.cluster.public_package(&id)?.package;
+    let recorded = app.cluster.read().public_package(&id)?.package;
     let mut files = Vec::from_iter(recorded.files.into_values());
     files.retain(|file| file.object.is_some() && since_ms <= file.changed_ms);
     let denied = denied_versions(app, mirror, &id, &files).await?;
@@ -120,7 +120,7 @@ pub(crate) async fn offer(
         wishes.private = true;
         return Ok(Json(wishes));
     }
-    let mut recorded = app.cluster.public_package(&id)?.package;
+    let mut recorded = app.cluster.read().public_package(&id)?.package;
     let mut removed = offer.removed;
     removed.retain(|version| !recorded.removed.contains(version));
     record_removals(app, &id, &removed).await?;

@@ -100,7 +100,7 @@ async fn stored_versions(
     since_ms: u64,
 ) -> Result<Vec<(PublicId, String)>, ApiError> {
     let reading = for_each_package(app, &mirror.name, Vec::new(), move |cluster, id| {
-        let files = cluster.public_package(id)?.package.files.into_values();
+        let files = cluster.read().public_package(id)?.package.files.into_values();
         let new = files.filter(|file| file.object.is_some() && since_ms <= file.changed_ms);
         let versions = BTreeSet::from_iter(new.map(|file| file.version));
         Ok(versions.into_iter().map(|it| (id.clone(), it)).collect())

@@ -46,9 +46,9 @@ pub(super) async fn find_spared(
     }
     let claimed = patterns.to_vec();
     let finding = read_blocking(app, move |app| {
-        let (access, policy) = (with_claim(app, &claimed), app.cluster.policy()?);
+        let (access, policy) = (with_claim(app, &claimed), app.cluster.read().policy()?);
         let now_ms = app.cluster.time_ms();
-        let spared = app.cluster.used_crates()?.into_iter().filter(|krate| {
+        let spared = app.cluster.read().used_crates()?.into_iter().filter(|krate| {
             krate.own_name().is_some_and(|name| claimed.iter().any(|it| it.matches(&name.id())))
                 && access.reserves_crate(krate, &policy, now_ms)
                 && !policy.keeps_private(krate, false, now_ms)
@@ -68,10 +68,10 @@ fn with_claim(app: &App, patterns: &[Pattern]) -> Access {
 
 /// Returns the packages in use that are public now, and would be ours. A part of an npm scope takes the rest with its first package.
 fn in_use(app: &App, patterns: &[Pattern]) -> Result<Vec<PublicId>, ApiError> {
-    let (access, policy) = (with_claim(app, patterns), app.cluster.policy()?);
+    let (access, policy) = (with_claim(app, patterns), app.cluster.read().policy()?);
     let has_claim_in = |scope: &str| patterns.iter().any(|it| it.as_str().starts_with(scope));
     let mut found = Vec::new();
-    for id in app.cluster.public_packages()? {
+    for id in app.cluster.read().public_packages()? {
         let is_claimed = match access.namespace_of(id.package(), &policy) {
             Some((pattern, _)) => patterns.contains(pattern),
             None if id.format() == Format::Go => {
@@ -81,7 +81,7 @@ fn in_use(app: &App, patterns: &[Pattern]) -> Result<Vec<PublicId>, ApiError> {
         };
         if is_claimed
             && is_public(&app.cluster, id.package())?
-            && !app.cluster.public_package(&id)?.package.files.is_empty()
+            && !app.cluster.read().public_package(&id)?.package.files.is_empty()
         {
             found.push(id);
         }

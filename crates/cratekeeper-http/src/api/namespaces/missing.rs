@@ -24,7 +24,7 @@ pub(super) async fn find(app: &Arc<App>, caller: &Caller) -> Result<MissingNames
         }
     }
     read_blocking(app, move |app| {
-        let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+        let (access, policy) = (app.cluster.access(), app.cluster.read().policy()?);
         lacking.retain(|package| lacks_namespace(package, &access, &policy));
         Ok(MissingNamespaces {
             missing: guessed(&lacking),
@@ -53,7 +53,7 @@ fn guessed(lacking: &[PackageId]) -> Vec<MissingNamespace> {
 fn recently_created(app: &App, lacking: &[PackageId]) -> Result<Vec<String>, ApiError> {
     let mut created = Vec::new();
     for id in lacking {
-        created.extend(app.cluster.package_parts(id, &[])?.map(|it| (it.created_at_ms, id)));
+        created.extend(app.cluster.read().package_parts(id, &[])?.map(|it| (it.created_at_ms, id)));
     }
     created.sort();
     let (mut earlier, mut recent) = (HashSet::new(), Vec::new());

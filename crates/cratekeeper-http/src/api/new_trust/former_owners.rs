@@ -32,7 +32,8 @@ pub(super) async fn must_hold_gained_rights(
     let mut of_account = access.trusts.values().chain(access.former_trusts.get(login));
     let is_own = of_account
         .any(|it| it.trust.login == *login && it.by.as_ref() == Some(&caller.account.login));
-    let Some(account) = app.cluster.account(login)?.filter(|_| is_own || known.is_some()) else {
+    let Some(account) = app.cluster.read().account(login)?.filter(|_| is_own || known.is_some())
+    else {
         return Ok(());
     };
 
@@ -81,7 +82,7 @@ pub(crate) async fn must_own_its_packages(
     let Some(trust) = known.map(|it| it.trust.clone()) else {
         return Ok(());
     };
-    let Some(account) = app.cluster.account(&trust.login)? else {
+    let Some(account) = app.cluster.read().account(&trust.login)? else {
         return Ok(());
     };
 
@@ -101,12 +102,12 @@ pub(crate) async fn must_own_its_packages(
 
 /// The caller's account may have changed while this node caught up.
 pub(super) fn current_account(app: &App, caller: &Caller) -> Result<Arc<Account>, ApiError> {
-    let account = app.cluster.account(&caller.account.login)?;
+    let account = app.cluster.read().account(&caller.account.login)?;
     Ok(account.unwrap_or_else(|| Arc::clone(&caller.account)))
 }
 
 pub(super) fn packages_of(app: &App, account: &Account) -> Result<BTreeSet<PackageId>, ApiError> {
-    Ok(BTreeSet::from_iter(app.cluster.packages_of(account)?.ok_or_else(not_prepared)?))
+    Ok(BTreeSet::from_iter(app.cluster.read().packages_of(account)?.ok_or_else(not_prepared)?))
 }
 
 /// Returns whether the pipeline keeps its scopes, and gains nothing but some of these packages.

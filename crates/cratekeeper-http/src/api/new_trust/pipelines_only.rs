@@ -25,7 +25,8 @@ pub(super) async fn must_respect_requirements(
     }
     catch_up(app).await?;
     let known = app.cluster.access().trusts.get(&trust.id).map(|it| it.trust.clone());
-    let (person, account) = (current_account(app, caller)?, app.cluster.account(&trust.login)?);
+    let (person, account) =
+        (current_account(app, caller)?, app.cluster.read().account(&trust.login)?);
     let (trust, wanted) = (trust.clone(), wanted.clone());
     let visibility = visibility_for(app, Some(caller));
 
@@ -41,7 +42,11 @@ pub(super) async fn must_respect_requirements(
             if !gains_rights && !becomes_owner {
                 continue;
             }
-            if app.cluster.package_parts(id, &[])?.is_some_and(|it| it.ownership.only_jobs_publish)
+            if app
+                .cluster
+                .read()
+                .package_parts(id, &[])?
+                .is_some_and(|it| it.ownership.only_jobs_publish)
             {
                 let is_visible = app.cluster.can_see_package(&visibility, id)?;
                 let what =

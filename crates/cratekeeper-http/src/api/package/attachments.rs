@@ -19,7 +19,7 @@ impl AttachedManifests {
         image: &ImageName,
         digest: &ContentDigest,
     ) -> Result<AttachedManifests, ReadError> {
-        let referrers = cluster.image_referrers(image, digest, None, MANIFESTS_READ_MAX)?;
+        let referrers = cluster.read().image_referrers(image, digest, None, MANIFESTS_READ_MAX)?;
         let has_more = referrers.len() == MANIFESTS_READ_MAX;
         let named = referrers.into_iter().map(|it| {
             let kind = kind(it.manifest.artifact_type.as_deref());
@@ -28,8 +28,9 @@ impl AttachedManifests {
         let mut manifests: Vec<_> = named.collect();
         for (tag, kind) in tags_about(&digest.to_string()) {
             let parsed = Tag::parse(&tag).ok();
-            let tag = parsed.map_or(Ok(None), |tag| cluster.image_tag(image, &tag))?;
-            let known = tag.map_or(Ok(None), |tag| cluster.image_manifest(image, &tag.digest))?;
+            let tag = parsed.map_or(Ok(None), |tag| cluster.read().image_tag(image, &tag))?;
+            let known =
+                tag.map_or(Ok(None), |tag| cluster.read().image_manifest(image, &tag.digest))?;
             manifests.extend(known.map(|known| (kind.to_owned(), known)));
         }
         Ok(AttachedManifests { manifests, has_more })
@@ -43,7 +44,8 @@ pub fn newest_tag(
 ) -> Result<Option<(Tag, StoredTag)>, ReadError> {
     let mut before = None;
     for _ in 0..PAGE_ROWS_MAX {
-        let Some((tag, known)) = cluster.newest_tags(image, before.as_ref(), 1)?.pop() else {
+        let Some((tag, known)) = cluster.read().newest_tags(image, before.as_ref(), 1)?.pop()
+        else {
             break;
         };
         if !is_attachment(cluster, image, &tag)? {
@@ -72,6 +74,6 @@ pub fn set_by_people(
 /// Returns whether a tag only says that its manifest describes another one, which exists.
 fn is_attachment(cluster: &Cluster, image: &ImageName, tag: &Tag) -> Result<bool, ReadError> {
     let subject = subject_of(tag.as_str()).and_then(|it| ContentDigest::parse(&it).ok());
-    let known = subject.map_or(Ok(None), |it| cluster.image_manifest(image, &it))?;
+    let known = subject.map_or(Ok(None), |it| cluster.read().image_manifest(image, &it))?;
     Ok(known.is_some())
 }

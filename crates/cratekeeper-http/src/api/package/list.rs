@@ -52,6 +52,7 @@ pub(crate) async fn search(
         query.downloads = app.downloads.recent();
         let found = app
             .cluster
+            .read()
             .search(&query, (page - 1) * per_page, per_page, &visibility)?
             .ok_or_else(not_prepared)?;
         let mut packages = Vec::with_capacity(found.names.len());
@@ -102,7 +103,7 @@ fn summary_of_crate(
     };
     let krate = &listed.summary;
     let highest = max_version(&krate.versions).map(|it| &it.version);
-    let published = highest.map(|it| app.cluster.version(&name.canonical(), it));
+    let published = highest.map(|it| app.cluster.read().version(&name.canonical(), it));
     let description = published.transpose()?.flatten().and_then(|(_, facts)| facts.description);
     Ok(Some(PackageSummary {
         id: id.to_string(),

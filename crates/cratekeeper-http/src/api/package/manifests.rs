@@ -69,7 +69,8 @@ pub(super) fn read_page(
     let mut page: Vec<api::Manifest> = Vec::new();
     let mut after = query.after;
     loop {
-        let batch = app.cluster.image_manifests(image, after.as_ref(), MANIFESTS_READ_MAX)?;
+        let batch =
+            app.cluster.read().image_manifests(image, after.as_ref(), MANIFESTS_READ_MAX)?;
         let is_last = batch.len() < MANIFESTS_READ_MAX;
         for known in batch {
             let manifest = reader.read(&known)?;
@@ -98,7 +99,7 @@ pub(super) fn read_removed(
     let (mut page, mut parts) = (Vec::<api::RemovedManifest>::new(), 0);
     let mut after = query.after;
     loop {
-        let batch = cluster.retired_manifests(image, after.as_ref(), MANIFESTS_READ_MAX)?;
+        let batch = cluster.read().retired_manifests(image, after.as_ref(), MANIFESTS_READ_MAX)?;
         for retired in &batch {
             if page.len() == query.limit || parts > IMAGE_PARTS_READ_MAX {
                 return Ok((page, after.map(|it| it.to_string())));
@@ -124,10 +125,10 @@ pub(super) fn read_removed(
 fn find(app: &App, image: &ImageName, reference: &Reference) -> Result<StoredManifest, ApiError> {
     let digest = match reference {
         Reference::Digest(digest) => Some(*digest),
-        Reference::Tag(tag) => app.cluster.image_tag(image, tag)?.map(|it| it.digest),
+        Reference::Tag(tag) => app.cluster.read().image_tag(image, tag)?.map(|it| it.digest),
     };
     let found = match digest {
-        Some(digest) => app.cluster.image_manifest(image, &digest)?,
+        Some(digest) => app.cluster.read().image_manifest(image, &digest)?,
         None => None,
     };
     if found.is_none()
@@ -191,7 +192,8 @@ impl Reader<'_> {
 
     fn tags(&self, known: &StoredManifest) -> Result<Vec<ImageTag>, ReadError> {
         let digest = &known.manifest.digest;
-        let stored = self.app.cluster.image_tags_of(self.image, digest, MANIFEST_TAGS_MAX)?;
+        let stored =
+            self.app.cluster.read().image_tags_of(self.image, digest, MANIFEST_TAGS_MAX)?;
         let tags = stored.into_iter().map(|(name, tag)| ImageTag {
             name: name.to_string(),
             set_by: tag.set_by.as_ref().map(Login::to_string),
@@ -206,7 +208,7 @@ impl Reader<'_> {
         let mut total = 0_u64;
         let mut manifests = vec![digest];
         while let Some(digest) = manifests.pop() {
-            let Some(known) = cluster.image_manifest(self.image, &digest)? else {
+            let Some(known) = cluster.read().image_manifest(self.image, &digest)? else {
                 continue;
             };
             let manifest = known.manifest;
@@ -218,7 +220,7 @@ impl Reader<'_> {
             }
             manifests.extend(manifest.manifests());
             for blob in manifest.blobs() {
-                let blob = cluster.image_blob(self.image, blob)?;
+                let blob = cluster.read().image_blob(self.image, blob)?;
                 total = total.saturating_add(blob.map_or(0, |blob| blob.bytes));
             }
         }
@@ -235,7 +237,8 @@ fn referrers(
     let mut referrers = Vec::new();
     let mut after = None;
     while referrers.len() < MANIFEST_REFERRERS_MAX {
-        let batch = cluster.image_referrers(image, subject, after.as_ref(), MANIFESTS_READ_MAX)?;
+        let batch =
+            cluster.read().image_referrers(image, subject, after.as_ref(), MANIFESTS_READ_MAX)?;
         let Some(last) = batch.last() else {
             break;
         };

@@ -57,7 +57,8 @@ pub(crate) async fn show(
     let finding = read_blocking(&app, move |app| {
         let canonical = pattern.canonical();
         let prefix = canonical.trim_end_matches('*');
-        let mut ids = app.cluster.packages_below(prefix, &visible)?.ok_or_else(not_prepared)?;
+        let mut ids =
+            app.cluster.read().packages_below(prefix, &visible)?.ok_or_else(not_prepared)?;
         ids.retain(|id| id.format() != Format::Crate && pattern.matches(id));
         Ok(ids)
     });

@@ -164,7 +164,7 @@ fn restore<'a>(
         };
         if let Some(image) = id.image() {
             for (tag, digest) in plan.tags {
-                match app.cluster.image_tag(&image, &tag)? {
+                match app.cluster.read().image_tag(&image, &tag)? {
                     Some(now) if now.digest == digest => answer.tags.push(tag.to_string()),
                     _ => answer.skipped_tags.push(tag.to_string()),
                 }

@@ -26,6 +26,7 @@ pub async fn only_managed_by(
             query.formats = vec![format];
             let found = app
                 .cluster
+                .read()
                 .search(&query, 0, SEARCH_RESULTS_MAX, &visibility)?
                 .ok_or_else(not_prepared)?;
             for id in found.names {

@@ -211,13 +211,13 @@ pub fn visible_for_newest(
     visible_parts(app, visibility, id, &[])
 }
 
-/// Like [`Cluster::newest_version`], but describes the [`recommended`] one.
+/// Like `ReadView::newest_version`, but describes the [`recommended`] one.
 pub fn newest_version(
     cluster: &Cluster,
     id: &PackageId,
     package: &Package,
 ) -> Result<Option<NewestVersion>, ReadError> {
-    let Some(newest) = cluster.newest_version(id)? else {
+    let Some(newest) = cluster.read().newest_version(id)? else {
         return Ok(None);
     };
     let recommended = recommended(cluster, id, package)?;

@@ -58,9 +58,9 @@ impl<'a> FirstDownloads<'a> {
             crates: Vec::new(),
             packages: Vec::new(),
         };
-        for krate in app.cluster.used_crates()? {
+        for krate in app.cluster.read().used_crates()? {
             let mut first = BTreeMap::new();
-            for used in app.cluster.uses(&krate)? {
+            for used in app.cluster.read().uses(&krate)? {
                 let time_ms = first.entry(used.version).or_insert(used.time_ms);
                 *time_ms = used.time_ms.min(*time_ms);
             }
@@ -68,8 +68,8 @@ impl<'a> FirstDownloads<'a> {
             found.crates.push((krate, first));
         }
         let mut packages = Vec::new();
-        for id in app.cluster.public_packages()? {
-            let recorded = app.cluster.public_package(&id)?.package;
+        for id in app.cluster.read().public_packages()? {
+            let recorded = app.cluster.read().public_package(&id)?.package;
             let mut first = first_files(&recorded);
             first.retain(|_, file| found.note(id.upstream(), file.first_used_ms));
             if !first.is_empty() {
@@ -118,10 +118,12 @@ impl<'a> FirstDownloads<'a> {
         fold(cluster, &StreamId::Policy, |it| policy.fold(it))?;
         let young_since_ms = self.period.start.saturating_sub(age_ms_max);
         for (krate, _) in &self.crates {
-            policy.find_parts_of_fixes(krate, young_since_ms, |it| cluster.upstream_crate(it))?;
+            policy.find_parts_of_fixes(krate, young_since_ms, |it| {
+                cluster.read().upstream_crate(it)
+            })?;
         }
         for (krate, first) in self.crates.iter().filter(|(_, first)| !first.is_empty()) {
-            let recorded = cluster.upstream_crate(krate)?.unwrap_or_default();
+            let recorded = cluster.read().upstream_crate(krate)?.unwrap_or_default();
             let mut history = CrateHistory::default();
             if policy.has_imports || recorded.versions.values().any(|it| it.gone) {
                 let stream = StreamId::Upstream(krate.clone());

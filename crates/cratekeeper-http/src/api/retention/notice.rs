@@ -28,7 +28,7 @@ pub(super) async fn about(
     let mut warnings = without_packages(app, rules).await?;
     warnings.extend(rules.rules.iter().flat_map(|rule| surprises(rule, &rules.rules)));
     for login in now {
-        if app.cluster.account(login)?.is_none() {
+        if app.cluster.read().account(login)?.is_none() {
             warnings.push(format!(
                 "there is no account `{login}`. Correct it in `ignore_downloads_by`"
             ));
@@ -38,7 +38,7 @@ pub(super) async fn about(
         format!("downloads by `{login}` are ignored only from now on. Its earlier ones still count as uses")
     }));
     for login in before.iter().filter(|login| !now.contains(login)) {
-        if !rules.rules.is_empty() && app.cluster.account(login)?.is_some() {
+        if !rules.rules.is_empty() && app.cluster.read().account(login)?.is_some() {
             warnings.push(format!("downloads by `{login}` count again. Its earlier ones were not recorded, so all releases count as used today"));
         }
     }
@@ -83,7 +83,7 @@ async fn without_packages(app: &Arc<App>, rules: &RetentionRules) -> Result<Vec<
     let mut idle = rules.rules.clone();
     read_blocking(app, move |app| {
         // Administrators must be able to change the rules while this node still adds missing rows.
-        let Some(ids) = app.cluster.package_ids()? else {
+        let Some(ids) = app.cluster.read().package_ids()? else {
             return Ok(Vec::new());
         };
         idle.retain(|rule| !ids.iter().any(|id| rule.covers(id)));

@@ -72,7 +72,8 @@ async fn add_releases(
     pattern: Pattern,
 ) -> Result<(), ApiError> {
     let mut ids =
-        read_blocking(app, move |app| app.cluster.package_ids()?.ok_or_else(not_prepared)).await?;
+        read_blocking(app, move |app| app.cluster.read().package_ids()?.ok_or_else(not_prepared))
+            .await?;
     ids.retain(|id| pattern.matches(id));
     if ids.is_empty() {
         let warning =

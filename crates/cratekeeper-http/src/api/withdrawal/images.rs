@@ -50,7 +50,9 @@ async fn change_one(
     match (work.action, known) {
         (WithdrawalAction::Block, known) => block(work, image, digest, known).await,
         (_, Some(known)) => unblock(work, image, digest, &known).await,
-        (WithdrawalAction::Unblock, None) if !cluster.has_image_manifest(image, &digest)? => {
+        (WithdrawalAction::Unblock, None)
+            if !cluster.read().has_image_manifest(image, &digest)? =>
+        {
             Ok(Finding::impossible("the image has no such manifest"))
         }
         (_, None) => Ok(Finding::unchanged("it is not blocked")),

@@ -38,7 +38,7 @@ pub(super) fn read(
 ) -> Result<(u64, Vec<Option<YankStatus>>), ReadError> {
     let stream = id.stream();
     // First, so that it shows any change during the reads below.
-    let position = cluster.position(&stream)?;
+    let position = cluster.read().position(&stream)?;
     let mut standings = marks(cluster, id, versions)?;
     let known = standings.iter().flatten();
     let yanked = known.filter(|it| it.mark == Mark::Yanked);
@@ -59,7 +59,7 @@ fn marks(
         |version, mark, first_sequence| YankStatus { version, mark, yank: None, first_sequence };
     let StreamId::Crate(name) = id.stream() else {
         let parts: Vec<_> = versions.iter().map(|it| PackagePart::Version(it)).collect();
-        let package = cluster.package_parts(id, &parts)?.unwrap_or_default();
+        let package = cluster.read().package_parts(id, &parts)?.unwrap_or_default();
         let found = versions.iter().map(|wanted| {
             let (version, known) = *package.equal_versions(id.format(), wanted).first()?;
             let first_sequence = known.first_sequence();
@@ -69,7 +69,7 @@ fn marks(
         });
         return Ok(found.collect());
     };
-    let all = cluster.versions(&name)?;
+    let all = cluster.read().versions(&name)?;
     let by_number: BTreeMap<_, _> = all.iter().map(|it| (it.version.without_build(), it)).collect();
     let found = versions.iter().map(|wanted| {
         let known = by_number.get(&Version::parse(wanted).ok()?.without_build())?;

@@ -116,7 +116,7 @@ async fn effect(app: &App, namesake: &Namesake<'_>, deadline: Instant) -> Effect
         Ok(Some(_)) | Err(_) => return Effect::Nothing,
     }
     let (Ok(policy), Ok(false)) =
-        (app.cluster.policy(), app.cluster.has_versions(&name.canonical()))
+        (app.cluster.read().policy(), app.cluster.read().has_versions(&name.canonical()))
     else {
         return Effect::Nothing;
     };

@@ -36,7 +36,7 @@ pub(super) fn warn_of_own_crates(
 /// Returns a warning if the version is yanked. After a publish, cargo looks for the version for a minute, and never finds a yanked one.
 pub(super) fn warn_if_yanked(app: &App, name: &CrateName, version: &Version) -> Option<String> {
     // The publish has succeeded, so a failed read only omits the warning.
-    let (summary, _) = app.cluster.version(&name.canonical(), version).ok()??;
+    let (summary, _) = app.cluster.read().version(&name.canonical(), version).ok()??;
     let registry = &app.settings.registry_name;
     summary.yanked.then(|| {
         format!(

@@ -125,11 +125,11 @@ fn other_names(
 ) -> Result<Vec<(u64, String)>, ReadError> {
     let mut names = Vec::new();
     for id in own {
-        let gem = app.cluster.package_parts(id, &[])?;
+        let gem = app.cluster.read().package_parts(id, &[])?;
         names.extend(gem.map(|it| (it.created_at_ms, id.name().to_owned())));
     }
     if with_used {
-        let used = app.cluster.public_packages()?.into_iter();
+        let used = app.cluster.read().public_packages()?.into_iter();
         let gems = used.filter(|id| id.format() == Format::Gem);
         names.extend(gems.map(|id| (u64::MAX, id.name().to_owned())));
     }

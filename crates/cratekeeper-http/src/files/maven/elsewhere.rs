@@ -65,7 +65,7 @@ async fn in_group(
 ) -> Result<Vec<PackageId>, ApiError> {
     let prefix = format!("{}:{group}:", Format::Maven.as_str());
     read_blocking(&request.app, move |app| {
-        let found = app.cluster.packages_below(&prefix, &visibility)?;
+        let found = app.cluster.read().packages_below(&prefix, &visibility)?;
         let mut ours = Vec::new();
         for package in found.ok_or_else(not_prepared)? {
             if !is_claimed_as_public(app, &package)? || !is_left_to_public(app, &package)? {
@@ -112,7 +112,7 @@ fn is_own_group(app: &App, path: &str) -> Result<bool, ApiError> {
 }
 
 fn is_claimed_as_public(app: &App, package: &PackageId) -> Result<bool, ApiError> {
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    let (access, policy) = (app.cluster.access(), app.cluster.read().policy()?);
     let namespace = access.namespace_of(package, &policy);
     Ok(matches!(namespace, Some((_, NameOwner::Public))))
 }

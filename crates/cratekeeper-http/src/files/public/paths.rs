@@ -86,7 +86,7 @@ async fn apply_rules(
     is_new: bool,
 ) -> Result<(), ApiError> {
     let app = &request.app;
-    let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
+    let (policy, now_ms) = (app.cluster.read().policy()?, app.cluster.time_ms());
     let verdicts = PublicVerdicts::with_only(policy, &app.mirrors.osv, id, None, now_ms);
     let Err(refusal) = verdicts.at(None, now_ms).check_file("", id.name(), &mirror.measures) else {
         return Ok(());

@@ -28,7 +28,7 @@ pub fn visible(
 ) -> Result<Option<CrateSummary>, ReadError> {
     let name = name.canonical();
     // The versions of a hidden crate must not be read, because the time for that would reveal it.
-    if app.cluster.can_see(visibility, &name)? { app.cluster.krate(&name) } else { Ok(None) }
+    if app.cluster.can_see(visibility, &name)? { app.cluster.read().krate(&name) } else { Ok(None) }
 }
 
 /// Like [`visible`], but only with the versions that lists show. So it costs the same for all crates.
@@ -51,7 +51,7 @@ pub(crate) fn exists(
     name: &CrateName,
 ) -> Result<bool, ReadError> {
     let name = name.canonical();
-    Ok(app.cluster.has_crate(&name)? && app.cluster.can_see(visibility, &name)?)
+    Ok(app.cluster.read().has_crate(&name)? && app.cluster.can_see(visibility, &name)?)
 }
 
 /// Returns a version, even if it was removed.
@@ -62,7 +62,7 @@ pub(crate) fn published(
     version: &str,
 ) -> Result<(VersionSummary, VersionFacts), ApiError> {
     let (krate, parsed) = parse_visible(app, visibility, name, version)?;
-    app.cluster.version(&krate, &parsed)?.ok_or_else(|| no_version(name, version))
+    app.cluster.read().version(&krate, &parsed)?.ok_or_else(|| no_version(name, version))
 }
 
 /// Returns the tarball of a version, unless it was removed.
@@ -73,7 +73,7 @@ pub fn tarball(
     version: &str,
 ) -> Result<TarballEntry, ApiError> {
     let (krate, parsed) = parse_visible(app, visibility, name, version)?;
-    app.cluster.tarball(&krate, &parsed)?.ok_or_else(|| no_version(name, version))
+    app.cluster.read().tarball(&krate, &parsed)?.ok_or_else(|| no_version(name, version))
 }
 
 /// Like [`tarball`], but only if this node has read it before.
@@ -104,7 +104,7 @@ pub fn docs(
         Err(error) if error.is_missing() => None,
         parsed => {
             let (krate, version) = parsed?;
-            app.cluster.docs(&krate, &version)?
+            app.cluster.read().docs(&krate, &version)?
         }
     };
     found.ok_or_else(missing)
@@ -165,7 +165,7 @@ pub(crate) async fn past_index_file(
 ) -> Result<Vec<u8>, ApiError> {
     let is_visible = can_see(app, caller, lower_name)?;
     let wanted = if is_visible { lower_name } else { "" }.to_owned();
-    read_blocking(app, move |app| Ok(app.cluster.past_index_file(&wanted, time_ms)?)).await
+    read_blocking(app, move |app| Ok(app.cluster.read().past_index_file(&wanted, time_ms)?)).await
 }
 
 fn can_see(app: &App, caller: Option<&Caller>, lower_name: &str) -> Result<bool, ReadError> {

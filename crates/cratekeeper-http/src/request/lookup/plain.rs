@@ -41,7 +41,7 @@ pub(crate) fn is_in_folder(
         }
     }
     Ok(usual.has_folders()
-        && !app.cluster.access().separates(usual, &app.cluster.policy()?.private_names))
+        && !app.cluster.access().separates(usual, &app.cluster.read().policy()?.private_names))
 }
 
 /// Returns whether a package has folders, but a later limit or namespace for `PACKAGE/*` makes each new one a package of its own.
@@ -51,6 +51,6 @@ pub(crate) fn has_lost_its_folders(
     package: &PackageId,
 ) -> Result<bool, ApiError> {
     let any_folder = OwnPath::new(package, "0.0", "folder/file");
-    Ok(app.cluster.access().separates(&any_folder, &app.cluster.policy()?.private_names)
+    Ok(app.cluster.access().separates(&any_folder, &app.cluster.read().policy()?.private_names)
         && visible(app, visibility, package)?.is_some_and(|it| it.has_folders()))
 }

@@ -50,8 +50,8 @@ pub(crate) fn must_not_be_removed(
 /// Returns whether clients must get a package from a public registry, because the name is not ours. The package may exist and be hidden, or have no
 /// version that can be used.
 pub(crate) fn is_left_to_public(app: &App, id: &PackageId) -> Result<bool, ReadError> {
-    let known = app.cluster.package_parts(id, &[])?;
+    let known = app.cluster.read().package_parts(id, &[])?;
     let is_available = known.as_ref().is_some_and(|it| it.available_versions() > 0);
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    let (access, policy) = (app.cluster.access(), app.cluster.read().policy()?);
     Ok(access.leaves_to_public(id, &policy, known.is_some(), is_available))
 }

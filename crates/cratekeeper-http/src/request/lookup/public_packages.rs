@@ -57,7 +57,7 @@ pub(crate) async fn find_public_for<'a>(
 async fn must_be_known(app: &App, mirror: &PublicMirror, id: &PublicId) -> Result<(), ApiError> {
     let osv = &app.mirrors.osv;
     osv.loaded(id.format()).await?;
-    let is_known = !app.cluster.public_package(id)?.package.files.is_empty()
+    let is_known = !app.cluster.read().public_package(id)?.package.files.is_empty()
         || matches!(mirror.documents.stored(id, Reload::IfNeeded).await, Ok(Some(_)));
     if !is_known {
         osv.ready(id.format()).await?;
@@ -133,8 +133,9 @@ pub(crate) async fn must_leave_public_scope(
 
 /// Returns whether a name has neither a namespace nor a package.
 fn is_unclaimed(app: &App, id: &PackageId) -> Result<bool, ApiError> {
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
-    Ok(access.namespace_of(id, &policy).is_none() && app.cluster.package_parts(id, &[])?.is_none())
+    let (access, policy) = (app.cluster.access(), app.cluster.read().policy()?);
+    Ok(access.namespace_of(id, &policy).is_none()
+        && app.cluster.read().package_parts(id, &[])?.is_none())
 }
 
 /// Returns whether the history has a public package with this name, in its scope, or on its path.
@@ -145,6 +146,6 @@ fn replaces_used(app: &App, id: &PackageId) -> Result<bool, ApiError> {
         let shares_path = id.format() == Format::Go && share_a_path(id.as_str(), other.as_str());
         other == id || shares_scope || shares_path
     };
-    let mut known = app.cluster.public_packages()?.into_iter();
+    let mut known = app.cluster.read().public_packages()?.into_iter();
     Ok(known.any(|public| is_replaced(public.package())))
 }

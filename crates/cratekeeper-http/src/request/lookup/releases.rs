@@ -67,9 +67,9 @@ async fn find(
     let found = images::find_now(app, visibility, &image, |cluster| {
         let digest = match &reference {
             Reference::Digest(digest) => Some(*digest),
-            Reference::Tag(tag) => cluster.image_tag(&image, tag)?.map(|it| it.digest),
+            Reference::Tag(tag) => cluster.read().image_tag(&image, tag)?.map(|it| it.digest),
         };
-        digest.map_or(Ok(None), |it| cluster.image_manifest(&image, &it))
+        digest.map_or(Ok(None), |it| cluster.read().image_manifest(&image, &it))
     })?;
     match found {
         Some(stored) => platforms(&app.cluster, &app.store, &image, stored.manifest.digest).await,

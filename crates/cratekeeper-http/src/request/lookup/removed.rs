@@ -49,8 +49,10 @@ pub fn manifest_removal(
     reference: &Reference,
 ) -> Result<Option<RemovedRelease>, ReadError> {
     let (release, found) = match reference {
-        Reference::Tag(tag) => (tag.to_string(), cluster.retired_tag(image, tag)?),
-        Reference::Digest(digest) => (digest.to_string(), cluster.retired_manifest(image, digest)?),
+        Reference::Tag(tag) => (tag.to_string(), cluster.read().retired_tag(image, tag)?),
+        Reference::Digest(digest) => {
+            (digest.to_string(), cluster.read().retired_manifest(image, digest)?)
+        }
     };
     Ok(found.map(|retired| RemovedRelease {
         sentence: retired.refusal(image, &release),

@@ -107,7 +107,7 @@ impl Documents {
         let shared = Arc::clone(&self.0);
         let sampling = spawn_blocking(move || {
             // After a failure, the next round tries again.
-            let mut used = shared.checker.cluster.public_packages().unwrap_or_default();
+            let mut used = shared.checker.cluster.read().public_packages().unwrap_or_default();
             used.retain(|id| *id.upstream() == shared.prober.name);
             // Neighbors in the alphabet often fail together.
             used.sort_by_cached_key(|id| Checksum::of(id.name().as_bytes()).0);

@@ -68,7 +68,7 @@ impl Documents {
         if let Err(reason) = validating.await.map_err(|error| failed(id, &error))? {
             return Ok(Err(reason));
         }
-        let history = checker.cluster.public_package(id);
+        let history = checker.cluster.read().public_package(id);
         let files = history.map_err(|error| failed(id, &error))?.package.files;
         // A file whose other content was just accepted has no size yet.
         let pinned = files.into_values().filter(|file| 0 < file.bytes);

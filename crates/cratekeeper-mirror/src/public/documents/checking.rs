@@ -142,7 +142,7 @@ impl Checker {
     /// Returns the ETag of a record, if an unchanged document would change neither the record nor the history.
     async fn settled_etag(&self, id: &PublicId) -> Option<String> {
         let answers = self.records.answers(id).await?;
-        let removed = self.cluster.public_package(id).ok()?.package.removed;
+        let removed = self.cluster.read().public_package(id).ok()?.package.removed;
         let is_settled = answers.retractions.is_empty() && answers.omitted == removed;
         let etag = self.usable_etag(id, &answers).filter(|_| is_settled);
         etag.map(str::to_owned)
@@ -162,7 +162,7 @@ impl Checker {
         answer: Result<DocumentAnswer, Fault>,
         mut known: Option<Arc<Record>>,
     ) -> Result<Arc<Document>, MirrorFailure> {
-        let reading = self.cluster.public_package(id);
+        let reading = self.cluster.read().public_package(id);
         let history = reading.map_err(|error| failed(id, &with_causes(&error)))?.package;
         // A package in use can have lost its record.
         if known.is_none()

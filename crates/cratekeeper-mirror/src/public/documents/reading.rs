@@ -89,7 +89,7 @@ impl Documents {
 
     /// Returns whether the record was read within this time, and after the last event of its package.
     pub(super) fn was_reloaded(&self, id: &PublicId, within: Duration) -> bool {
-        let sequence = self.0.checker.cluster.public_sequence(id).ok();
+        let sequence = self.0.checker.cluster.read().public_sequence(id).ok();
         let last = self.0.reloaded_at.peek(id);
         last.is_some_and(|(at, then)| at.elapsed() < within && then == sequence)
     }
@@ -98,7 +98,7 @@ impl Documents {
     fn is_reload_due(&self, id: &PublicId, fresh_for: Duration) -> bool {
         let is_due = !self.was_reloaded(id, fresh_for);
         if is_due {
-            let now = (Instant::now(), self.0.checker.cluster.public_sequence(id).ok());
+            let now = (Instant::now(), self.0.checker.cluster.read().public_sequence(id).ok());
             self.0.reloaded_at.put(id.clone(), now);
         }
         is_due

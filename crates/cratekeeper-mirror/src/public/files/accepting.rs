@@ -109,7 +109,7 @@ impl PublicMirror {
         let stored = self.documents.stored(id, Reload::Always).await?;
         let known = stored.map(|it| Arc::clone(&it.versions)).unwrap_or_default();
         // After the loss of the record, only the history has the names.
-        let history = self.files.cluster.public_package(id);
+        let history = self.files.cluster.read().public_package(id);
         let recorded =
             history.map_err(|error| MirrorFailure::here(&error, id.name(), &self.name))?;
         let used = recorded.package.files.values().filter(|it| it.version == version);

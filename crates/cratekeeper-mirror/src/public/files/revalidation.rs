@@ -71,7 +71,7 @@ impl PublicMirror {
     /// Returns `None` if there is nothing new, or no answer. A later day tries again.
     async fn compare_fixed(&self, id: &PublicId, now_ms: u64) -> Option<()> {
         let (state, path) = (&self.files.revalidations, id.name());
-        let known = self.files.cluster.public_file(id, file_name(path)).ok()??;
+        let known = self.files.cluster.read().public_file(id, file_name(path)).ok()??;
         if now_ms < known.changed_ms + DAY_MS {
             state.due_ms.insert(id.clone(), known.changed_ms + DAY_MS, path.len());
             return None;

@@ -117,7 +117,7 @@ impl Cooldown {
 
 impl PublicMirror {
     pub(super) fn policy_for(&self, id: &PublicId) -> Result<Arc<Policy>, MirrorFailure> {
-        let policy = self.prober.cluster.policy();
+        let policy = self.prober.cluster.read().policy();
         policy.map_err(|error| unread(id, &error))
     }
 
@@ -163,7 +163,7 @@ impl PublicMirror {
         }
 
         // A node reads no rules until it has caught up.
-        while self.prober.cluster.policy_sequence().is_err() {
+        while self.prober.cluster.read().policy_sequence().is_err() {
             sleep(POLL_INTERVAL).await;
         }
         // The log has the reasons of all failures here.

@@ -58,7 +58,7 @@ impl PublicMirror {
         // This comes first, so that a change during the decision invalidates its result.
         let revision = Revision {
             package: cluster.public_writes(id),
-            policy: cluster.policy_sequence().ok()?,
+            policy: cluster.read().policy_sequence().ok()?,
             advisories: osv.revision_of(id.format().into()),
         };
         let (key, now_ms) = ((id.clone(), name.to_owned()), cluster.time_ms());
@@ -102,10 +102,10 @@ impl PublicMirror {
         now_ms: u64,
     ) -> Option<Permit> {
         let cluster = &self.prober.cluster;
-        let recorded = cluster.public_file(id, name).ok().flatten();
+        let recorded = cluster.read().public_file(id, name).ok().flatten();
         let file = Arc::new(recorded.filter(|it| it.object.is_some())?);
         let history = self.history(osv, id, revision).ok()?;
-        let whole_policy = cluster.policy().ok()?;
+        let whole_policy = cluster.read().policy().ok()?;
         let policy = whole_policy.about_public(id, &history.advisories);
 
         let (mut facts, mut edition) = (history.facts(&file), None);
@@ -141,13 +141,13 @@ impl PublicMirror {
     ) -> Result<Arc<HistoryExtract>, ReadError> {
         let cluster = &self.prober.cluster;
         // The count of writes also changes with other packages, and a moment later than the row that the caller has read.
-        revision.package = cluster.public_sequence(id)?;
+        revision.package = cluster.read().public_sequence(id)?;
         let kept = self.permits.histories.get(id);
         if let Some((_, extract)) = kept.filter(|(made_at, _)| *made_at == revision) {
             return Ok(extract);
         }
 
-        let verdicts = PublicVerdicts::under(cluster.policy()?, cluster, osv, id)?;
+        let verdicts = PublicVerdicts::under(cluster.read().policy()?, cluster, osv, id)?;
         let extract = Arc::new(HistoryExtract::of(&verdicts));
         let (entry, bytes) = ((revision, Arc::clone(&extract)), extract.bytes());
         self.permits.histories.insert(id.clone(), entry, bytes);

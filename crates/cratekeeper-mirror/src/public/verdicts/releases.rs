@@ -136,7 +136,7 @@ impl<'a> Releases<'a> {
 
     /// Returns the versions of whose release a package can be too young for a rule.
     fn young<'v>(self, id: &PublicId, versions: &'v PublicVersions) -> Vec<&'v str> {
-        let policy = self.mirror.prober.cluster.policy().ok();
+        let policy = self.mirror.prober.cluster.read().policy().ok();
         let (Format::Npm, Some(age_ms)) = (id.format(), policy.and_then(|it| it.age_ms_max()))
         else {
             return Vec::new();

@@ -48,7 +48,7 @@ impl Prefetcher {
         self.cache.set_awaits_crates(false);
 
         let (app, cache) = (Arc::clone(&self.app), self.cache.clone());
-        while app.cluster.must_have_caught_up().is_err() {
+        while !app.cluster.read().has_complete_lists() {
             sleep(BATCH_INTERVAL).await;
         }
         while let Err(error) = self.list().await {
@@ -110,7 +110,7 @@ impl Prefetcher {
 
     async fn list(&mut self) -> anyhow::Result<()> {
         let sequence = *self.app.cluster.sequence().borrow();
-        let is_complete = matches!(self.app.cluster.knows_usage(), Ok(true));
+        let is_complete = matches!(self.app.cluster.read().knows_usage(), Ok(true));
         let uses = self.app.downloads.last_uses(&self.app.cluster).await;
         let (app, earlier) = (Arc::clone(&self.app), self.cache.wanted_crates());
         let changes = spawn_blocking(move || Changes::of_state(&app, &uses, earlier)).await??;

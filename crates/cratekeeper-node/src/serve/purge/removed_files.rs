@@ -118,7 +118,7 @@ impl Removal<'_> {
         id: &PackageId,
         version: &str,
     ) -> Result<Vec<PublishedFile>, ReadError> {
-        let package = self.cluster.package_parts(id, &[PackagePart::Version(version)])?;
+        let package = self.cluster.read().package_parts(id, &[PackagePart::Version(version)])?;
         let known = package.as_ref().and_then(|it| it.versions.get(version));
         Ok(known.map_or_else(Vec::new, |it| it.files.values().cloned().collect()))
     }

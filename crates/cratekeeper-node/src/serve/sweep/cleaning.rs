@@ -21,7 +21,8 @@ pub(super) async fn clean(cluster: &Cluster, now_ms: u64, timer: &mut Timer) -> 
     *timer = Timer::new(now_ms, CLEAN_INTERVAL_MS);
     let reading = cluster.clone();
     let unused =
-        spawn_blocking(move || reading.unused_blobs(now_ms, BLOBS_PER_CLEANING_MAX)).await??;
+        spawn_blocking(move || reading.read().unused_blobs(now_ms, BLOBS_PER_CLEANING_MAX))
+            .await??;
     let mut found = 0;
     for (image, blobs) in unused {
         for blobs in blobs.chunks(BLOBS_PER_COMMAND_MAX) {
@@ -38,7 +39,7 @@ pub(super) async fn clean(cluster: &Cluster, now_ms: u64, timer: &mut Timer) -> 
         tracing::info!(blobs = found, "removed unused blobs of images");
     }
     let reading = cluster.clone();
-    report(spawn_blocking(move || reading.image_blob_bytes()).await??);
+    report(spawn_blocking(move || reading.read().image_blob_bytes()).await??);
     Ok(())
 }
 

@@ -35,7 +35,7 @@ pub(super) async fn owned_history(cluster: &Cluster, store: &Store) -> anyhow::R
 pub(super) async fn named_objects(cluster: &Cluster) -> anyhow::Result<Vec<ObjectId>> {
     loop {
         let reading = cluster.clone();
-        let named = spawn_blocking(move || reading.named_objects());
+        let named = spawn_blocking(move || reading.read().named_objects());
         if let Some(named) = named.await?? {
             return Ok(named);
         }

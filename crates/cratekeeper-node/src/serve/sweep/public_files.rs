@@ -110,7 +110,7 @@ impl OldFiles<'_> {
             let (cluster, after) = (self.cluster.clone(), self.after.clone());
             let reading = spawn_blocking(move || {
                 let last = after.as_ref().map(|(id, name)| (id, name.as_str()));
-                cluster.public_files(last, FILES_PER_PAGE)
+                cluster.read().public_files(last, FILES_PER_PAGE)
             });
             let mut page = reading.await??;
             let Some((id, last)) = page.last() else {

@@ -76,7 +76,7 @@ impl DailyRetention {
     async fn apply(&mut self, today: u32) -> anyhow::Result<()> {
         let app = &self.app;
         let storage = app.cluster.storage();
-        if storage.rules().rules.is_empty() && !app.cluster.has_pending_deletions()? {
+        if storage.rules().rules.is_empty() && !app.cluster.read().has_pending_deletions()? {
             self.needless_with = storage.rules_position();
             return Ok(());
         }

@@ -113,13 +113,13 @@ impl CrateReader {
         let index = &app.audit.sboms.index;
         let is_read = |tarball| index.read().crates.contains_key(&tarball);
         for name in all_crates(&app.cluster)? {
-            let position = app.cluster.position(&name.id().stream())?;
+            let position = app.cluster.read().position(&name.id().stream())?;
             let (listed_at, count) = self.listed.entry(name.id()).or_default();
             if position == *listed_at {
                 continue;
             }
 
-            let versions = app.cluster.versions(&name.canonical())?;
+            let versions = app.cluster.read().versions(&name.canonical())?;
             for removed in versions.iter().filter(|it| it.removed && is_read(it.checksum)) {
                 index.write().remove_crate(removed.checksum);
             }

@@ -83,7 +83,7 @@ pub struct Mention {
 
 /// Returns the names of all crates, including hidden ones.
 pub(super) fn all_crates(cluster: &Cluster) -> Result<Vec<CrateName>, ReadError> {
-    cluster.crates(None, usize::MAX, &Visibility::new(Arc::default(), None))
+    cluster.read().crates(None, usize::MAX, &Visibility::new(Arc::default(), None))
 }
 
 impl Sboms {
@@ -100,7 +100,7 @@ impl Sboms {
         wants_crates: bool,
         mut is_wanted: impl FnMut(&Component) -> bool,
     ) -> Result<Mentions, ReadError> {
-        let rows = cluster.all_sboms()?;
+        let rows = cluster.read().all_sboms()?;
         let index = self.index.read();
         let mut wanted = vec![false; index.end()];
         for (_, number) in index.by_name(0..index.end()) {
@@ -143,7 +143,7 @@ impl Sboms {
         let uploads = rows.iter().filter(|(id, _, sboms)| !sboms.uses_packaged_lock(id));
         let uploaded: HashSet<_> = uploads.map(|(id, release, _)| (id, release)).collect();
         for name in all_crates(cluster)? {
-            for published in cluster.versions(&name.canonical())? {
+            for published in cluster.read().versions(&name.canonical())? {
                 let (id, release) = (name.id(), published.version.to_string());
                 match index.crates.get(&published.checksum) {
                     _ if published.removed || uploaded.contains(&(&id, &release)) => {}

@@ -28,7 +28,7 @@ pub fn load_lock<'a>(
 ) -> BoxFuture<'a, anyhow::Result<(PackagedLock, u64)>> {
     Box::pin(async move {
         let name = CrateName::parse(id.name())?.canonical();
-        let found = app.cluster.version(&name, &Version::parse(version)?)?;
+        let found = app.cluster.read().version(&name, &Version::parse(version)?)?;
         let (published, facts) = found.context("there is no such version")?;
 
         let lock = if facts.dependencies.is_empty() {

@@ -151,7 +151,8 @@ impl Verdicts {
     fn is_selected(&self, id: &PackageId, query: &OverviewQuery) -> Result<bool, ReadError> {
         let (cluster, wanted) = (&self.app.cluster, &query.owners);
         Ok(query.format.is_none_or(|format| format == id.format())
-            && (wanted.is_empty() || cluster.owners(id)?.iter().any(|it| wanted.contains(it)))
+            && (wanted.is_empty()
+                || cluster.read().owners(id)?.iter().any(|it| wanted.contains(it)))
             && cluster.can_see_package(&self.visibility, id)?)
     }
 }

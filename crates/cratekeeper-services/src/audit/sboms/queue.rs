@@ -58,7 +58,7 @@ impl SbomQueue {
         uses: &LastUses,
     ) -> Result<Vec<Candidate>, ReadError> {
         let mut first = Vec::new();
-        let images = cluster.images(None, usize::MAX, visibility)?;
+        let images = cluster.read().images(None, usize::MAX, visibility)?;
         for image in images.into_iter().filter(may_list) {
             first.extend(self.of_image(cluster, &image, uses)?);
             first.sort_by_key(|it| (it.urgency, Reverse(it.pushed_at_ms)));
@@ -73,9 +73,9 @@ impl SbomQueue {
         image: &ImageName,
         uses: &LastUses,
     ) -> Result<Vec<Candidate>, ReadError> {
-        let (lists, now_ms) = (cluster.package_sboms(&image.id())?, cluster.time_ms());
+        let (lists, now_ms) = (cluster.read().package_sboms(&image.id())?, cluster.time_ms());
         let mut found = Vec::new();
-        for stored in cluster.image_manifests(image, None, usize::MAX)? {
+        for stored in cluster.read().image_manifests(image, None, usize::MAX)? {
             let (manifest, pushed_at_ms) = (stored.manifest, stored.pushed_at_ms);
             let is_platform = !manifest.media_type.is_index()
                 && manifest.kind() == ArtifactKind::Container

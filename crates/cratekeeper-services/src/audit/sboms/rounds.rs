@@ -107,8 +107,8 @@ pub fn keep_current(app: Arc<App>) -> BoxFuture<'static, ()> {
 
 fn has_work(app: &App) -> bool {
     app.audit.sboms.wants_pass.load(Ordering::Relaxed)
-        || app.cluster.sboms_revision().is_ok_and(|it| it > 0)
-        || (app.mirrors.osv.has_list(Format::Crate) && app.cluster.has_crates())
+        || app.cluster.read().sboms_revision().is_ok_and(|it| it > 0)
+        || (app.mirrors.osv.has_list(Format::Crate) && app.cluster.read().has_crates())
 }
 
 impl Rounds {
@@ -180,14 +180,14 @@ impl Rounds {
 
     /// Drops the lists that no release has anymore, and notes those that the index lacks.
     fn update_unread(&mut self, app: &App) -> Result<(), ReadError> {
-        let revision = app.cluster.sboms_revision()?;
+        let revision = app.cluster.read().sboms_revision()?;
         let must_retry = self.retry_at.is_some_and(|at| at < Instant::now());
         if revision == self.revision && !must_retry {
             return Ok(());
         }
 
         let mut named: HashMap<ListKey, SbomObject> = HashMap::new();
-        for (_, _, sboms) in app.cluster.all_sboms()? {
+        for (_, _, sboms) in app.cluster.read().all_sboms()? {
             for (origin, stored) in sboms.lists() {
                 named.insert((stored.list.checksum, origin), stored.list);
             }
@@ -257,14 +257,14 @@ impl Rounds {
         let uses = app.downloads.last_uses(&app.cluster).await;
         // Without reading limits, everyone sees all packages.
         let everything = Visibility::new(Arc::default(), None);
-        let found = app.cluster.packages_below("", &everything)?;
+        let found = app.cluster.read().packages_below("", &everything)?;
 
         let (usage, mut releases) = (&mut self.usage, 0);
         let ids = BTreeSet::from_iter(found.ok_or(ReadError::NotReady)?);
         usage.packages.retain(|id, _| ids.contains(id));
         self.is_outdated = true;
         for id in ids {
-            let position = app.cluster.position(&id.stream())?;
+            let position = app.cluster.read().position(&id.stream())?;
             if is_pass || usage.packages.get(&id).is_none_or(|it| it.position != position) {
                 let used = releases_in_use(&app.cluster, &id, &uses)?;
                 releases += used.in_use.len() + used.not_in_use;

@@ -95,7 +95,7 @@ fn tarball_to_audit(
     release: &UsedRelease,
 ) -> Result<Option<Tarball>, ReadError> {
     let Some(tarball) = release.tarball else { return Ok(None) };
-    Ok(app.cluster.sboms(id, &release.name)?.uses_packaged_lock(id).then_some(tarball))
+    Ok(app.cluster.read().sboms(id, &release.name)?.uses_packaged_lock(id).then_some(tarball))
 }
 
 /// Like [`Usage::lists_of`], for such a tarball.
@@ -133,8 +133,8 @@ impl SurveyedPackage {
     }
 
     pub(super) fn is_unchanged(&self, app: &App) -> Result<bool, ReadError> {
-        let of_lists = app.cluster.position(&StreamId::Sbom(self.id.clone()))?;
-        Ok(self.positions == (app.cluster.position(&self.id.stream())?, of_lists))
+        let of_lists = app.cluster.read().position(&StreamId::Sbom(self.id.clone()))?;
+        Ok(self.positions == (app.cluster.read().position(&self.id.stream())?, of_lists))
     }
 }
 
@@ -151,7 +151,7 @@ impl Survey {
         let mut stored_ecosystems = BTreeSet::new();
         let mut is_used = vec![false; index.end()];
         for (id, UsedPackage { position, used, dependencies }) in &usage.packages {
-            let positions = (*position, app.cluster.position(&StreamId::Sbom(id.clone()))?);
+            let positions = (*position, app.cluster.read().position(&StreamId::Sbom(id.clone()))?);
             let mut releases = Vec::with_capacity(used.in_use.len());
             for (release, direct) in used.in_use.iter().zip(dependencies) {
                 let tarball = tarball_to_audit(app, id, release)?;

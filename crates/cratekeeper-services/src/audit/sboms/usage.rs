@@ -136,7 +136,7 @@ impl Usage {
     ) -> Result<ReleaseLists<'a>, ReadError> {
         let (mut lists, mut gap, mut is_partial) = (Vec::new(), None::<String>, false);
         for (part, is_container) in self.parts_of(release) {
-            let sboms = app.cluster.sboms(id, &part)?;
+            let sboms = app.cluster.read().sboms(id, &part)?;
             let indexed = |origin| index.lists.get(&(sboms.of(origin)?.list.checksum, origin));
             for (origin, _) in sboms.lists() {
                 match indexed(origin) {
@@ -168,6 +168,6 @@ impl Usage {
 
 /// Returns the revisions of what decides about direct dependencies, and the end of the next rule.
 pub(super) fn advisories_and_policy(app: &App) -> Result<(u64, u64, Option<u64>), ReadError> {
-    let until_ms = app.cluster.policy()?.next_end_ms(app.cluster.time_ms());
-    Ok((app.mirrors.osv.revision(), app.cluster.policy_sequence()?, until_ms))
+    let until_ms = app.cluster.read().policy()?.next_end_ms(app.cluster.time_ms());
+    Ok((app.mirrors.osv.revision(), app.cluster.read().policy_sequence()?, until_ms))
 }

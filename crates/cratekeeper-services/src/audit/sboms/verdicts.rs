@@ -86,7 +86,7 @@ impl Verdicts {
             .sboms
             .wants_pass
             .fetch_or(is_outdated || age_ms > RENEWAL_AGE_MS, Ordering::Relaxed);
-        let revision = app.cluster.sboms_revision().unwrap_or(u64::MAX);
+        let revision = app.cluster.read().sboms_revision().unwrap_or(u64::MAX);
         Verdicts { app: Arc::clone(app), visibility, survey, is_outdated, revision, writes: 0 }
     }
 
@@ -112,7 +112,7 @@ impl Verdicts {
         // A tag can have moved since the survey.
         let version = match (id.image(), Tag::parse(name)) {
             (Some(image), Ok(tag)) => {
-                cluster.image_tag(&image, &tag)?.map(|it| it.digest.to_string())
+                cluster.read().image_tag(&image, &tag)?.map(|it| it.digest.to_string())
             }
             _ => Some(name.to_owned()),
         };

@@ -59,7 +59,7 @@ struct Impact<'a> {
 impl Watch {
     pub(super) async fn report(&mut self, app: &App, survey: &Survey) -> anyhow::Result<()> {
         let watched_since = lock_files_watched_since(app)?;
-        let known = app.cluster.reported_findings()?;
+        let known = app.cluster.read().reported_findings()?;
         let mut new = unreported(survey, &known);
         let sections = survey.sections.iter();
         let revisions = sections.map(|((ecosystem, _), it)| (*ecosystem, it.revision)).collect();

@@ -91,7 +91,7 @@ impl Heartbeat {
         let id = image.id();
         let mut patterns = self.patterns.iter().flat_map(|it| Pattern::parse(it));
         let is_included = self.patterns.is_empty() || patterns.any(|it| it.matches(&id));
-        let visibility = Visibility::new(app.cluster.access(), app.cluster.account(&login)?);
+        let visibility = Visibility::new(app.cluster.access(), app.cluster.read().account(&login)?);
         Ok(is_included && app.cluster.can_see_package(&visibility, &id)?)
     }
 }

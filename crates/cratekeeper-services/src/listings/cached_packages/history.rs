@@ -37,7 +37,7 @@ fn collect(app: &App) -> Result<(), ReadError> {
     let mut last: Option<(PublicId, PublicFile)> = None;
     loop {
         let after = last.as_ref().map(|(id, file)| (id, file.name.as_str()));
-        let mut files = app.cluster.public_files(after, STEP_ITEMS)?;
+        let mut files = app.cluster.read().public_files(after, STEP_ITEMS)?;
         for (id, file) in &files {
             index.add_file(id, file);
         }
@@ -47,8 +47,8 @@ fn collect(app: &App) -> Result<(), ReadError> {
         }
     }
 
-    for krate in app.cluster.used_crates()? {
-        for first in app.cluster.uses(&krate)? {
+    for krate in app.cluster.read().used_crates()? {
+        for first in app.cluster.read().uses(&krate)? {
             index.add_tarball(&krate, first.checksum, first.time_ms);
         }
     }
@@ -78,7 +78,7 @@ fn follow(app: &App, after: u64, last: u64) -> Result<(), ReadError> {
     }
 
     for id in changed {
-        let read = app.cluster.public_package(&id)?;
+        let read = app.cluster.read().public_package(&id)?;
         index.write().replace_files(&id, &read.package, read.sequence);
     }
     Ok(())

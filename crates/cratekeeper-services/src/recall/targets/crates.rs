@@ -16,8 +16,8 @@ pub(super) fn find(
     id: &UpstreamCrateId,
     asked: &BTreeSet<VersionFilter>,
 ) -> Result<Vec<Target>, ReadError> {
-    let (policy, uses) = (app.cluster.policy()?, app.cluster.uses(id)?);
-    let recorded = app.cluster.upstream_crate(id)?;
+    let (policy, uses) = (app.cluster.read().policy()?, app.cluster.read().uses(id)?);
+    let recorded = app.cluster.read().upstream_crate(id)?;
     let now_ms = app.cluster.time_ms();
     let verdicts = recorded.as_ref();
     let listed =

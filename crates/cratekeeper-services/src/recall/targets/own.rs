@@ -23,13 +23,13 @@ pub(super) fn find(
     asked: &BTreeSet<VersionFilter>,
 ) -> Result<Vec<Target>, ReadError> {
     let cluster = &app.cluster;
-    let package = cluster.package(id)?;
+    let package = cluster.read().package(id)?;
     let is_visible = asker.sees(cluster, id)?;
     let Some(package) = package.filter(|_| is_visible) else {
         return Ok(asked.iter().map(|it| unknown(id, it)).collect());
     };
     let published = match id.stream() {
-        StreamId::Crate(name) => cluster.crate_name(&name)?.map(|it| it.id()),
+        StreamId::Crate(name) => cluster.read().crate_name(&name)?.map(|it| it.id()),
         _ => None,
     };
     let spelled = published.as_ref().unwrap_or(id);
@@ -92,7 +92,8 @@ fn add_image(
     target: &mut Target,
 ) -> Result<(), ReadError> {
     let tagged = match Tag::parse(typed) {
-        Ok(tag) => (cluster.image_tag(image, &tag)?).or(cluster.removed_image_tag(image, &tag)?),
+        Ok(tag) => (cluster.read().image_tag(image, &tag)?)
+            .or(cluster.read().removed_image_tag(image, &tag)?),
         Err(_) => None,
     };
     let Some(digest) = tagged.map(|it| it.digest).or(ContentDigest::parse(typed).ok()) else {
@@ -101,8 +102,8 @@ fn add_image(
     let mut digests = vec![digest];
     // Machines can still have the platforms of an index that a rule has removed.
     let find = |digest: &ContentDigest| -> Result<_, ReadError> {
-        let retired = cluster.retired_manifest(image, digest)?;
-        Ok((cluster.image_manifest(image, digest)?).or(retired.map(|it| it.stored)))
+        let retired = cluster.read().retired_manifest(image, digest)?;
+        Ok((cluster.read().image_manifest(image, digest)?).or(retired.map(|it| it.stored)))
     };
     let stored = find(&digest)?;
     digests.extend(stored.iter().flat_map(|it| it.manifest.manifests()));

@@ -70,7 +70,7 @@ pub(super) fn find(
         Document::Absent | Document::Unread => None,
     };
     let verdicts =
-        PublicVerdicts::under(app.cluster.policy()?, &app.cluster, &app.mirrors.osv, id)?;
+        PublicVerdicts::under(app.cluster.read().policy()?, &app.cluster, &app.mirrors.osv, id)?;
     let reports = reports(app, id, &verdicts.recorded)?;
     let mut advisories = verdicts.advisories.iter();
     // Only an advisory about all versions affects a text that is none.

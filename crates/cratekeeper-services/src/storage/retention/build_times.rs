@@ -99,13 +99,14 @@ async fn built_at_ms(
 async fn read(app: &App, image: &ImageName, top: ContentDigest) -> anyhow::Result<Option<u64>> {
     let all = platforms::<anyhow::Error>(&app.cluster, &app.store, image, top).await?;
     let first = all.iter().find(|it| it.is_present).context("it has no platform")?;
-    let stored = app.cluster.image_manifest(image, &ContentDigest::parse(&first.release)?)?;
+    let stored =
+        app.cluster.read().image_manifest(image, &ContentDigest::parse(&first.release)?)?;
     let text = read_manifest(&app.store, &stored.context("it is removed")?.manifest).await?;
     let manifest = Manifest::parse(&text);
 
     let mut configuration = Vec::new();
     if let Some(digest) = manifest.configuration_digest()
-        && let Some(blob) = app.cluster.image_blob(image, &digest)?
+        && let Some(blob) = app.cluster.read().image_blob(image, &digest)?
         && blob.bytes <= CONFIGURATION_BYTES_MAX
     {
         let pieces = app.store.read_object(&blob.object, 0..blob.bytes, digest.checksum()).await?;

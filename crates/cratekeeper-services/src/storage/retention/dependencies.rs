@@ -154,7 +154,7 @@ fn add_needs<'a>(
     only: Option<&'a NewVersions>,
 ) -> BoxFuture<'a, anyhow::Result<()>> {
     Box::pin(async move {
-        let all = app.cluster.package_ids()?;
+        let all = app.cluster.read().package_ids()?;
         let mut ids = all.context("this node still prepares its list of packages")?;
         ids.retain(|id| id.format() == format);
         let (mut library, known) = (Library::new(ids.clone()), &app.storage.retention.dependencies);

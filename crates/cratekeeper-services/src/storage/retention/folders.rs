@@ -47,8 +47,10 @@ pub(super) fn add_outer(
     let (mut numbered, mut is_removed) = (None, false);
     for (at, &folder) in parts.iter().enumerate().skip(1) {
         let Ok(outer) = PackageId::new(Format::File, &parts[..at].join("/")) else { continue };
-        let package =
-            app.cluster.package_parts(&outer, &[PackagePart::Mark(folder), PackagePart::Keeps])?;
+        let package = app
+            .cluster
+            .read()
+            .package_parts(&outer, &[PackagePart::Mark(folder), PackagePart::Keeps])?;
         let path = Some(parts[..=at].join("/"));
         let is_kept = package.as_ref().is_some_and(|it| it.keeps.contains_key(folder));
         match package.as_ref().and_then(|it| it.versions.get(folder)).map(|it| it.mark) {

@@ -46,12 +46,12 @@ impl Inventory {
         let (cluster, mut inventory) = (&app.cluster, Inventory::default());
         let image = id.image();
         match &image {
-            Some(name) => inventory.add_manifests(&cluster.image_inventory(name)?),
-            None => inventory.add_versions(cluster.package_inventory(id)?),
+            Some(name) => inventory.add_manifests(&cluster.read().image_inventory(name)?),
+            None => inventory.add_versions(cluster.read().package_inventory(id)?),
         }
 
         // They are read last, so a command is rejected if they have changed since.
-        let marks = cluster.release_marks(id)?;
+        let marks = cluster.read().release_marks(id)?;
         inventory.marks = marks.scheduled;
         inventory.seen.rules = basis.storage.rules_position();
         for release in &mut inventory.releases {

@@ -101,7 +101,7 @@ pub async fn scheduled_deletions(
     if id.format() == Format::Crate {
         return Ok(Some(BTreeMap::new()));
     }
-    let Some(marks) = if_ready(run_in_place(|| Ok(app.cluster.release_marks(id)?)))? else {
+    let Some(marks) = if_ready(run_in_place(|| Ok(app.cluster.read().release_marks(id)?)))? else {
         return Ok(None);
     };
     if marks.scheduled.is_empty() {

@@ -32,14 +32,14 @@ impl RestorePlan {
         release: &str,
     ) -> Result<RestorePlan, ReadError> {
         let (Some(name), Ok(digest)) = (id.image(), ContentDigest::parse(release)) else {
-            let package = cluster.package_inventory(id)?;
+            let package = cluster.read().package_inventory(id)?;
             return Ok(RestorePlan {
                 releases: retired_spellings(id, &package, release),
                 ..RestorePlan::default()
             });
         };
 
-        let image = cluster.image_inventory(&name)?;
+        let image = cluster.read().image_inventory(&name)?;
         let mut plan = RestorePlan {
             releases: retired_belongings(&image, [digest]),
             ..RestorePlan::default()
@@ -67,7 +67,7 @@ pub fn find_release(
         };
     }
 
-    let package = cluster.package_inventory(id)?;
+    let package = cluster.read().package_inventory(id)?;
     let mut versions = package.versions.keys();
     let meant = package
         .versions
@@ -81,13 +81,13 @@ pub fn find_release(
 ///
 /// A failure must stop the run, because no plan protects the platforms of a hidden index.
 pub(super) async fn unhide_all(app: &App) -> anyhow::Result<()> {
-    for id in app.cluster.packages_with_hidden_releases()? {
+    for id in app.cluster.read().packages_with_hidden_releases()? {
         let (hidden, tags_max) = if let Some(name) = id.image() {
-            let image = app.cluster.image_inventory(&name)?;
+            let image = app.cluster.read().image_inventory(&name)?;
             let counts = image.retired.values().map(|it| it.tags.len());
             (retired_belongings(&image, image.retired.keys().copied()), counts.fold(1, usize::max))
         } else {
-            let mut versions = app.cluster.package_inventory(&id)?.versions;
+            let mut versions = app.cluster.read().package_inventory(&id)?.versions;
             versions.retain(|_, it| it.retirement.is_some());
             (versions.into_keys().collect(), 1)
         };

@@ -138,7 +138,7 @@ pub(super) async fn survey(
         let (began_at, sequence) = (Instant::now(), *app.cluster.sequence().borrow());
         let uses = app.downloads.last_uses(&app.cluster).await;
         let basis = Basis::new(&app, uses, proposed);
-        let ids = app.cluster.package_ids()?.ok_or(ReadError::NotReady)?;
+        let ids = app.cluster.read().package_ids()?.ok_or(ReadError::NotReady)?;
 
         let mut pass = Pass::new(&app, &basis, began_at, sequence);
         let mut existing = ExistingReleases::new(&basis.uses);

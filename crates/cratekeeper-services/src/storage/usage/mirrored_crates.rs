@@ -24,7 +24,7 @@ pub(super) struct CrateMirrors {
 
 pub(super) async fn crate_mirrors(app: &Arc<App>) -> Result<CrateMirrors, ReadError> {
     let sizes = &app.listings.tarball_sizes;
-    let mut tarballs = run_in_place(|| app.cluster.mirrored_tarballs())?;
+    let mut tarballs = run_in_place(|| app.cluster.read().mirrored_tarballs())?;
 
     // A tarball that was missing is only looked for again together with new ones.
     if tarballs.iter().any(|it| !sizes.is_measured(&it.checksum))

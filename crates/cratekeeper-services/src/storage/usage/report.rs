@@ -64,7 +64,7 @@ pub fn report(
     question: UsageQuestion,
 ) -> BoxFuture<'_, Result<api::Usage, ReadError>> {
     async move {
-        if !app.cluster.knows_usage()? {
+        if !app.cluster.read().knows_usage()? {
             return Ok(api::Usage { notes: vec![CATCHING_UP.to_owned()], ..api::Usage::default() });
         }
 
@@ -88,7 +88,7 @@ fn answer(
     crates: CrateMirrors,
 ) -> Result<api::Usage, ReadError> {
     let mut sums = Sums::new(day_of(app.cluster.time_ms()), forecast);
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    let (access, policy) = (app.cluster.access(), app.cluster.read().policy()?);
     for package in candidates(app, question)? {
         let team = counting_team(&package, &access, &policy).map(TeamName::as_str);
         if question.selects_team(team.unwrap_or(NO_TEAM)) && question.selects(&package) {
@@ -101,7 +101,7 @@ fn answer(
             line_in(&mut sums.teams, name.as_str(), &sums.empty).quota_bytes = team.quota_bytes;
         }
     }
-    for mirror in app.cluster.usage_of_mirrors()?.iter().chain(&crates.mirrors) {
+    for mirror in app.cluster.read().usage_of_mirrors()?.iter().chain(&crates.mirrors) {
         if question.selects_mirrors_of(mirror.format) {
             sums.add_mirror(mirror);
         }
@@ -143,16 +143,16 @@ fn about_unused(app: &App, today: u32) -> Option<String> {
 /// Anyone can open the page of a package, so the question about one package must not read the rows of all.
 fn candidates(app: &App, question: &UsageQuestion) -> Result<Vec<PackageUsage>, ReadError> {
     if let Some(id) = question.packages.as_ref().and_then(Pattern::package)
-        && let Some(package) = app.cluster.package_usage(&id)?
+        && let Some(package) = app.cluster.read().package_usage(&id)?
         && question.selects(&package)
     {
         return Ok(vec![package]);
     }
-    app.cluster.usage_of_packages()
+    app.cluster.read().usage_of_packages()
 }
 
 fn store_total(app: &App, crates: &CrateMirrors, today: u32) -> Result<StoreTotal, ReadError> {
-    let store = app.cluster.store_usage()?;
+    let store = app.cluster.read().store_usage()?;
     let mut sum = line_of(&store.live, today);
     for mirror in &crates.mirrors {
         add(&mut sum, &line_of(&mirror.history, today));

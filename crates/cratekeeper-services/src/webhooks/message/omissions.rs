@@ -58,7 +58,7 @@ fn is_imported_mark(
     let StreamId::Package(id) = &marked.stream else {
         return Ok(false);
     };
-    let package = cluster.package_parts(id, &[PackagePart::Version(version)])?;
+    let package = cluster.read().package_parts(id, &[PackagePart::Version(version)])?;
     let known = package.iter().filter_map(|it| it.versions.get(version));
     let files = known.flat_map(|known| known.files.values());
     let earlier = files.filter(|it| it.sequence < marked.sequence);

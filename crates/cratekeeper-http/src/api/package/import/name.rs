@@ -43,7 +43,7 @@ pub(crate) async fn show(
     // An import often begins right after a claim through another node.
     catch_up(&app).await?;
     let known = visible_parts(&app, &visibility_for(&app, Some(&caller)), &id, &[])?;
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    let (access, policy) = (app.cluster.access(), app.cluster.read().policy()?);
     let namespace = access.namespace_of(&id, &policy);
     let own = namespace.filter(|(_, owner)| **owner != NameOwner::Public);
     let public = app.mirrors.public_id(id.format(), id.name());

@@ -19,8 +19,8 @@ pub(super) struct Basis {
 impl Basis {
     pub(super) fn read(app: &App, id: &PublicId) -> Result<Basis, ApiError> {
         Ok(Basis {
-            policy: app.cluster.policy_sequence()?,
-            package: app.cluster.public_sequence(id)?,
+            policy: app.cluster.read().policy_sequence()?,
+            package: app.cluster.read().public_sequence(id)?,
             advisories: app.mirrors.osv.revision_of(id.format().into()),
         })
     }

@@ -36,7 +36,7 @@ impl Changes {
             let used_ms = version.published_at_ms.max(used.map_or(0, start_of_day));
             changes.add(WantedCrate { checksum: version.checksum, used_ms, is_mirrored: false });
         })?;
-        for tarball in app.cluster.mirrored_tarballs()? {
+        for tarball in app.cluster.known_mirrored_tarballs()? {
             if app.mirrors.get(tarball.upstream.as_str()).is_some() {
                 let used_ms = start_of_day(tarball.day);
                 changes.add(WantedCrate { checksum: tarball.checksum, used_ms, is_mirrored: true });
@@ -77,7 +77,7 @@ impl Changes {
                     StreamId::Crate(name),
                     Event::Crate(CrateEvent::VersionRemoved { version, .. }),
                 ) => {
-                    if let Some((summary, _)) = app.cluster.version(name, version)?
+                    if let Some((summary, _)) = app.cluster.read().version(name, version)?
                         && !is_mirrored(app, &summary.checksum)?
                     {
                         changes.removed.push(summary.checksum);
@@ -121,7 +121,7 @@ impl Changes {
 /// A mirror can have the same tarball as a private version.
 fn is_mirrored(app: &App, checksum: &Checksum) -> Result<bool, ReadError> {
     for mirror in app.mirrors.all() {
-        if app.cluster.has_mirrored_tarball(&mirror.name, checksum)? {
+        if app.cluster.read().has_mirrored_tarball(&mirror.name, checksum)? {
             return Ok(true);
         }
     }

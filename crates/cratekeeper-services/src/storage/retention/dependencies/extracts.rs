@@ -57,7 +57,7 @@ impl Dependencies {
             if let Some(outline) = seen.filter(|it| earlier.covers(it)) {
                 return Ok((outline.clone(), earlier));
             }
-            let package = app.cluster.package_inventory(id)?;
+            let package = app.cluster.read().package_inventory(id)?;
             let missing = earlier.missing(&package);
             if missing.is_empty() {
                 return Ok((Outline::new(&package), earlier));
