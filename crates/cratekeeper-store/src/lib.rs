@@ -12,6 +12,7 @@
 mod bucket;
 mod buffers;
 mod cache;
+mod cached_store;
 mod claim;
 mod condition;
 mod directory_calls;
@@ -49,11 +50,11 @@ mod verified;
 
 pub use bucket::options::{Encryption, S3Options, SettingSource};
 pub use cache::{CrateCounts, DiskCache, WantedCrate};
+pub use cached_store::Download;
 pub use claim::REFILL_ADVICE;
 pub use condition::{Restriction, StoreProblemKind};
 pub use entry::{Entry, ListedEntry, Stamp};
 pub use error::{Item, StoreError};
-pub use files::Download;
 pub use folders::{Folders, folder_of};
 pub use layout::SAVED_EVENTS;
 pub use objects::{OBJECT_BYTES_MAX, ObjectWriter, new_object_id};
