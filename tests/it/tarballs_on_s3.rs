@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use cratekeeper_domain::Checksum;
-use cratekeeper_store::{Download, MemoryUse, S3Options, Store, StoreError};
+use cratekeeper_store::{CachedStore, Download, MemoryUse, S3Options, Store, StoreError};
 use cratekeeper_tests::lab::{FaultyStore, StoreFault};
 use cratekeeper_tests::{Cli, S3Server, Scratch, figure};
 use futures::TryStreamExt;
@@ -71,9 +71,7 @@ async fn open(options: S3Options) -> Store {
 }
 
 async fn read(store: &Store, checksum: &Checksum) -> Result<Vec<u8>, StoreError> {
-    let Download::Stream { bytes, stream } = store.get(checksum, MemoryUse::Bypassed).await? else {
-        panic!("no redirect was configured");
-    };
+    let (bytes, stream) = store.read(checksum).await?;
     let chunks: Vec<_> = stream.try_collect().await?;
     let read = chunks.concat();
     assert_eq!(read.len() as u64, bytes);
@@ -241,7 +239,8 @@ async fn a_presigned_url_returns_the_tarball() {
     let store = open(options).await;
     let bytes = bytes_of_length(1_000_000);
     let checksum = bucket.put(&store, &bytes).await.expect("a put");
-    let Ok(Download::Redirect(address)) = store.get(&checksum, MemoryUse::Bypassed).await else {
+    let cached = CachedStore::new(store.clone(), None);
+    let Ok(Download::Redirect(address)) = cached.get(&checksum, MemoryUse::Bypassed).await else {
         panic!("a redirect was configured");
     };
     let http = reqwest::Client::builder().no_proxy().build().expect("a client");

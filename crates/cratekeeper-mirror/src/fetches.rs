@@ -13,7 +13,7 @@ use cratekeeper_domain::{
     validate_mirrored_tarball,
 };
 use cratekeeper_store::spool::SpooledFile;
-use cratekeeper_store::{FileKey, Store, StoreError};
+use cratekeeper_store::{CachedStore, FileKey, StoreError};
 use cratekeeper_upstream::Upstream;
 use tokio::time::sleep;
 
@@ -64,7 +64,7 @@ pub(super) struct Fetcher {
     pub(super) name: UpstreamName,
     pub(super) upstream: Upstream,
     pub(super) cluster: Cluster,
-    pub(super) store: Store,
+    pub(super) store: CachedStore,
     pub(super) stored: StoredBytes,
     pub(super) storing: StoreScheduler,
     /// Tarballs that this node knows to be verified.
@@ -109,7 +109,7 @@ impl Fetches {
         } else if fetcher.store.cached_bytes(tarball.checksum.into()).is_some() {
             Ok(true)
         } else {
-            fetcher.store.contains(&tarball.checksum).await
+            fetcher.store.uncached().contains(&tarball.checksum).await
         };
         if matches!(stored, Ok(true)) && fetcher.read_stored_license(&tarball).await {
             return Ok(());
@@ -138,7 +138,7 @@ impl Fetcher {
             Ok(received) => received,
             Err(failure) => {
                 return file
-                    .fail(&self.store, FileKey::Content(tarball.checksum), false, failure)
+                    .fail(self.store.uncached(), FileKey::Content(tarball.checksum), false, failure)
                     .await;
             }
         };
@@ -171,11 +171,11 @@ impl Fetcher {
         let (checksum, bytes) = (&tarball.checksum, received.bytes);
         let space = self.stored.claim(&tarball.to_string(), bytes).await;
         // A corrupt copy can always be replaced, because that takes no space.
-        if space.is_none() && !self.store.contains(checksum).await? {
+        if space.is_none() && !self.store.uncached().contains(checksum).await? {
             return Ok(false);
         }
         let source = received.source.clone();
-        self.store.put(checksum, source, bytes).await?;
+        self.store.uncached().put(checksum, source, bytes).await?;
         self.verified.put(tarball.clone(), ());
         self.stored.add(bytes);
         Ok(true)

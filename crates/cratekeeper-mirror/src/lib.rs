@@ -40,7 +40,7 @@ use cratekeeper_domain::{
     CRATES_IO, Checksum, Format, PublicId, UpstreamCrateId, UpstreamName, index_path,
     parse_upstream_file,
 };
-use cratekeeper_store::Store;
+use cratekeeper_store::CachedStore;
 use cratekeeper_upstream::{Health, IndexAnswer, Upstream};
 pub use disk_space::DiskSpace;
 pub use failure::{FailureKind, MirrorFailure};
@@ -94,7 +94,7 @@ impl Mirrors {
     pub fn new(
         upstreams: BTreeMap<UpstreamName, Upstream>,
         cluster: &Cluster,
-        store: &Store,
+        store: &CachedStore,
         disk: &Arc<DiskSpace>,
         registry: &str,
         osv: Osv,
@@ -125,7 +125,7 @@ impl Mirrors {
                     cluster: cluster.clone(),
                     store: store.clone(),
                     stored: StoredBytes::new(
-                        store.mirror_records(),
+                        store.uncached().mirror_records(),
                         &name,
                         upstream.stored_bytes_max(),
                         upstream.is_offline(),

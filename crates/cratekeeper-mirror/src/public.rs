@@ -25,7 +25,7 @@ use std::sync::Arc;
 
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Format, PublicId, UpstreamName};
-use cratekeeper_store::Store;
+use cratekeeper_store::CachedStore;
 use cratekeeper_upstream::Upstream;
 use documents::Documents;
 use files::Files;
@@ -70,7 +70,7 @@ impl PublicMirror {
         name: UpstreamName,
         upstream: Upstream,
         cluster: &Cluster,
-        store: &Store,
+        store: &CachedStore,
         disk: &Arc<DiskSpace>,
     ) -> PublicMirror {
         let measures = Arc::new(Measures::new(&name, upstream.clone()));
@@ -86,7 +86,7 @@ impl PublicMirror {
         PublicMirror {
             names: PublicNames::default(),
             documents: Documents::new(&prober),
-            changing: changing::Records::new(&name, store, &files.stored),
+            changing: changing::Records::new(&name, store.uncached(), &files.stored),
             changing_tasks: changing::Tasks::default(),
             files,
             go_queries: GoQueries::default(),

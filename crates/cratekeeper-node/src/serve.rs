@@ -120,8 +120,8 @@ impl Node {
         tokio::fs::create_dir_all(&settings.data_dir).await.with_context(|| {
             format!("create the data directory {}", settings.data_dir.display())
         })?;
-        let uncached = open_store(&settings.tarballs).await?;
-        let (store, cache) = CacheSpace::open(&settings, uncached).await?;
+        let store = open_store(&settings.tarballs).await?;
+        let cache = CacheSpace::open(&settings, &store).await?;
         let restore = restoring::configured(&settings, &store).await?;
         let generates_token = restore.is_none() && founds_without_token(&settings.start);
         let cluster = Cluster::start(node_options(&settings, &store, restore)?).await?;
@@ -141,7 +141,7 @@ impl Node {
 
         let backup_status = Arc::new(backup_status_cache(&settings));
         let yielding_cache = cache.as_deref().and_then(CacheSpace::on_data_volume);
-        let app = new_app(&settings, &cluster, store, yielding_cache.clone());
+        let app = new_app(&settings, &cluster, store, cache.as_deref());
         let drain = Arc::new(Drain::new(cluster.clone(), settings.drain));
         let ops = ops::router(Ops {
             cluster: cluster.clone(),

@@ -13,7 +13,7 @@ use cratekeeper_downloads::{DownloadedBy, Downloads};
 use cratekeeper_formats::client_settings::CRATES_IO;
 use cratekeeper_mirror::Mirrors;
 use cratekeeper_mirror::public::newly_refused::PublicUses;
-use cratekeeper_store::Store;
+use cratekeeper_store::{CachedStore, Store};
 use futures::future::BoxFuture;
 use http::{HeaderMap, Uri};
 use ipnet::IpNet;
@@ -38,6 +38,8 @@ pub static UNLIMITED: BlockingPool = BlockingPool::new(Semaphore::MAX_PERMITS);
 pub struct App {
     pub cluster: Cluster,
     pub store: Store,
+    /// The same store behind the caches of this node, for downloads and pages.
+    pub cached_store: CachedStore,
     pub downloads: Arc<Downloads>,
     pub downloaded_by: Arc<DownloadedBy>,
     pub refusals: Refusals,

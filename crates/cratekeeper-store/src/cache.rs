@@ -50,7 +50,6 @@ use self::measures::Measures;
 pub(crate) use self::origin::Presence;
 pub(crate) use self::ranges::Scans;
 use crate::directory_calls::{Calls, WRITE_WITHIN};
-use crate::store::Store;
 
 /// Reads and changes have separate threads, so that slow writes do not delay hits.
 static READS: Calls = Calls::new();
@@ -93,26 +92,9 @@ impl State {
     }
 }
 
-impl Store {
-    /// Gives a store in a bucket a cache in `directory`. Call this before the store is cloned. The copies that are already there are listed
-    /// in the background, and then reduced to the limit.
-    pub fn with_cache(mut self, directory: PathBuf, limit_bytes: u64) -> Store {
-        if let Store::S3(s3) = &mut self {
-            s3.cache = Some(DiskCache::open(directory, limit_bytes));
-        }
-        self
-    }
-
-    pub fn cache(&self) -> Option<&DiskCache> {
-        match self {
-            Store::Disk(_) => None,
-            Store::S3(s3) => s3.cache.as_ref(),
-        }
-    }
-}
-
 impl DiskCache {
-    fn open(directory: PathBuf, limit_bytes: u64) -> DiskCache {
+    /// Opens the cache in `directory`. The copies that are already there are listed in the background, and then reduced to the limit.
+    pub fn open(directory: PathBuf, limit_bytes: u64) -> DiskCache {
         let cache = DiskCache(Arc::new(Shared {
             directory: Directory::new(directory),
             state: Mutex::new(State {

@@ -25,7 +25,6 @@ use crate::directory_calls::{Calls, READ_WITHIN, WRITE_WITHIN};
 use crate::error::{StoreError, StoreResult, at};
 use crate::layout::{CLAIM, RECORDS};
 use crate::leftovers::{LEFTOVER_AGE, UNFINISHED, remove_leftovers};
-use crate::popular::PopularFiles;
 use crate::proof::VerifiedFiles;
 
 /// Directory for claims and objects that are still being written. Its existence also shows that this is a store and not an empty mount point.
@@ -48,7 +47,6 @@ pub struct Disk {
     named: Arc<Mutex<HashSet<PathBuf>>>,
     volume: Arc<Volume>,
     pub(crate) proven: VerifiedFiles,
-    pub(crate) popular: PopularFiles,
     pub(crate) in_backup: bool,
 }
 
@@ -102,7 +100,6 @@ impl Disk {
             named: Arc::default(),
             volume: Arc::default(),
             proven: VerifiedFiles::default(),
-            popular: PopularFiles::default(),
             in_backup: false,
         }
     }

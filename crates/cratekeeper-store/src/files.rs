@@ -56,8 +56,8 @@ impl Store {
         Ok(found.map(|(bytes, stream)| (bytes, self.count_read(stream))))
     }
 
-    /// Returns the size of the file and a stream of its bytes, even if clients are redirected, and never from the cache. The stream ends
-    /// like [`crate::Download::Stream`].
+    /// Returns the size of the file and a stream of its bytes, even if clients are redirected. If they do not match the checksum, the stream
+    /// ends with `Corrupt` before its last chunk.
     pub fn read<'a>(
         &'a self,
         checksum: &'a Checksum,
@@ -94,7 +94,7 @@ impl Store {
         }
     }
 
-    /// Returns whether the file exists. Does not read its bytes; use `get` to verify them.
+    /// Returns whether the file exists. Does not read its bytes; use `read` to verify them.
     pub async fn contains(&self, checksum: &Checksum) -> Result<bool, StoreError> {
         Ok(self.size(checksum).await?.is_some())
     }

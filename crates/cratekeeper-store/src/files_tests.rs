@@ -20,7 +20,7 @@ use crate::disk::reading::TURN_BYTES;
 use crate::layout::CLAIM;
 use crate::leftovers::{LEFTOVER_AGE, UNFINISHED};
 use crate::verified::CHUNK_BYTES;
-use crate::{Download, MemoryUse, Restriction, Source, Store, StoreError};
+use crate::{CachedStore, Download, MemoryUse, Restriction, Source, Store, StoreError};
 
 async fn new_store() -> (TempDir, Store) {
     let directory = TempDir::new().unwrap();
@@ -45,13 +45,16 @@ async fn put(directory: &TempDir, store: &Store, bytes: &[u8]) -> Checksum {
 }
 
 async fn read(store: &Store, checksum: &Checksum) -> Result<Vec<u8>, StoreError> {
-    let Download::Stream { bytes, stream } = store.get(checksum, MemoryUse::Bypassed).await? else {
-        panic!("a directory never redirects");
-    };
+    let (bytes, stream) = store.read(checksum).await?;
     let chunks: Vec<_> = stream.try_collect().await?;
     let read = chunks.concat();
     assert_eq!(read.len() as u64, bytes);
     Ok(read)
+}
+
+async fn find(store: &Store, checksum: &Checksum) -> Result<Option<Download>, StoreError> {
+    let cached = CachedStore::new(store.clone(), None);
+    cached.find(checksum, MemoryUse::Bypassed).await
 }
 
 fn path_of(directory: &TempDir, checksum: &Checksum) -> PathBuf {
@@ -73,8 +76,7 @@ fn unfinished(directory: &Path) -> usize {
 async fn a_large_download_lets_other_tasks_run() {
     let (directory, store) = new_store().await;
     let checksum = put(&directory, &store, &vec![1; 8 * TURN_BYTES]).await;
-    let Ok(Download::Stream { stream, .. }) = store.get(&checksum, MemoryUse::Bypassed).await
-    else {
+    let Ok(Some(Download::Stream { stream, .. })) = find(&store, &checksum).await else {
         panic!("the tarball exists");
     };
     let turns = Arc::new(AtomicUsize::new(0));
@@ -99,7 +101,7 @@ async fn a_tarball_can_be_stored_twice_and_read() {
             let checksum = put(&directory, &store, &bytes).await;
             assert_eq!(read(&store, &checksum).await.unwrap(), bytes);
             assert!(store.contains(&checksum).await.unwrap());
-            assert!(store.find(&checksum, MemoryUse::Bypassed).await.unwrap().is_some());
+            assert!(find(&store, &checksum).await.unwrap().is_some());
         }
     }
     assert_eq!(unfinished(&directory.path().join("tarballs")), 0);
@@ -138,13 +140,13 @@ async fn an_unmounted_share_never_means_a_missing_tarball() {
     let absent = read(&store, &checksum).await;
     assert!(matches!(absent, Err(StoreError::Absent(_))));
     assert!(!store.contains(&checksum).await.unwrap());
-    assert!(store.find(&checksum, MemoryUse::Bypassed).await.unwrap().is_none());
+    assert!(find(&store, &checksum).await.unwrap().is_none());
 
     fs::remove_dir(directory.path().join("tarballs").join(INCOMING)).unwrap();
     let away = read(&store, &checksum).await;
     assert!(matches!(away, Err(StoreError::Unavailable(_))));
     assert!(store.contains(&checksum).await.is_err());
-    assert!(store.find(&checksum, MemoryUse::Bypassed).await.is_err());
+    assert!(find(&store, &checksum).await.is_err());
     assert!(store.claimed_by().await.is_err());
     assert!(store.check().await.is_err());
     let file = upload(&directory, b"never");

@@ -7,7 +7,8 @@
 //! | `records` | record | fixed | never; it is only replaced |
 //!
 //! `disk` and `s3` implement files, objects and the claim. Records are in a [`RecordStore`], and so are backups.
-//! A store in a bucket can have a [`DiskCache`], which serves the downloads of clients. `popular` keeps small tarballs in memory.
+//!
+//! A [`Store`] has no cache. Downloads use a [`CachedStore`], which adds small tarballs in memory (`popular`), and a [`DiskCache`] for a bucket.
 
 mod bucket;
 mod buffers;
@@ -50,7 +51,7 @@ mod verified;
 
 pub use bucket::options::{Encryption, S3Options, SettingSource};
 pub use cache::{CrateCounts, DiskCache, WantedCrate};
-pub use cached_store::Download;
+pub use cached_store::{CachedStore, Download};
 pub use claim::REFILL_ADVICE;
 pub use condition::{Restriction, StoreProblemKind};
 pub use entry::{Entry, ListedEntry, Stamp};

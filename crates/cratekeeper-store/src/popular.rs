@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use crate::buffers::START;
 use crate::cache::Presence;
-use crate::{ChunkStream, Download, Store, StoreError};
+use crate::{CachedStore, ChunkStream, Download, StoreError};
 
 /// A slow client keeps a file in memory even after its eviction, so a file must not need much more than a stream. For larger ones, the time
 /// to send them matters more than the time to open them.
@@ -108,21 +108,21 @@ impl PopularFiles {
     }
 }
 
-impl Store {
-    /// Returns a file if it is in memory, and counts that as a hit. That says nothing about the store, so checks, repairs and backups must not use it.
+impl CachedStore {
+    /// Returns a file if it is in memory, and counts that as a hit.
     pub fn get_popular(&self, checksum: &Checksum) -> Option<Bytes> {
-        let bytes = self.popular().get(checksum)?;
+        let bytes = self.popular.get(checksum)?;
         HITS.increment(1);
         Some(bytes)
     }
 
     /// Drops a file from memory.
     pub fn forget_popular(&self, checksum: &Checksum) {
-        self.popular().files.remove(checksum);
+        self.popular.files.remove(checksum);
     }
 
     pub fn forget_all_popular(&self) {
-        self.popular().files.clear();
+        self.popular.files.clear();
     }
 
     /// Returns a file from memory, or else from the disk cache or the store.
@@ -142,17 +142,10 @@ impl Store {
         }
         let (bytes, stream) = self.read_for_client((*checksum).into(), None, presence).await?;
         let stream = match memory {
-            MemoryUse::Allowed => self.popular().offer(*checksum, bytes, stream),
+            MemoryUse::Allowed => self.popular.offer(*checksum, bytes, stream),
             MemoryUse::Bypassed => stream,
         };
         Ok(Download::Stream { bytes, stream })
-    }
-
-    fn popular(&self) -> &PopularFiles {
-        match self {
-            Store::Disk(disk) => &disk.popular,
-            Store::S3(s3) => &s3.popular,
-        }
     }
 }
 

@@ -12,8 +12,6 @@ use cratekeeper_base::SizedCache;
 use cratekeeper_domain::Checksum;
 use crc32c::crc32c_append;
 
-use crate::cache::Scans;
-
 /// Maximum number of entries. They use a few MiB.
 const TARBALLS_MAX: usize = 32_768;
 
@@ -53,15 +51,11 @@ impl Write for Fingerprint {
 #[derive(Debug, Clone)]
 pub(crate) struct VerifiedFiles {
     whole: Arc<SizedCache<Checksum, Fingerprint>>,
-    pub(crate) scans: Scans,
 }
 
 impl Default for VerifiedFiles {
     fn default() -> VerifiedFiles {
-        VerifiedFiles {
-            whole: Arc::new(SizedCache::with_entries(TARBALLS_MAX)),
-            scans: Scans::default(),
-        }
+        VerifiedFiles { whole: Arc::new(SizedCache::with_entries(TARBALLS_MAX)) }
     }
 }
 

@@ -16,11 +16,9 @@ use cratekeeper_base::SizedCache;
 use cratekeeper_domain::Checksum;
 
 use crate::bucket::Bucket;
-use crate::cache::DiskCache;
 use crate::condition::Condition;
 use crate::error::{StoreError, StoreResult};
 use crate::layout::OBJECTS;
-use crate::popular::PopularFiles;
 use crate::proof::VerifiedFiles;
 use crate::source::Source;
 #[cfg(not(feature = "simulation"))]
@@ -39,12 +37,10 @@ pub struct S3 {
     pub(crate) claimed: Arc<AtomicBool>,
     pub(crate) condition: Arc<Condition>,
     pub(crate) proven: VerifiedFiles,
-    pub(crate) popular: PopularFiles,
     /// Tarballs that this process could not read. They are stored again, because the metadata of an object stays the same if its bytes
     /// become corrupt.
     unreadable: Arc<SizedCache<Checksum, ()>>,
     pub(crate) in_backup: bool,
-    pub(crate) cache: Option<DiskCache>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -70,10 +66,8 @@ impl S3 {
             claimed: Arc::default(),
             condition: Arc::default(),
             proven: VerifiedFiles::default(),
-            popular: PopularFiles::default(),
             unreadable: Arc::new(SizedCache::with_entries(UNREADABLE_MAX)),
             in_backup: false,
-            cache: None,
         }
     }
 

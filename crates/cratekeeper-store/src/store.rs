@@ -12,7 +12,6 @@ use crate::s3::S3;
 
 /// Contains the files, objects and records of a registry. All nodes use the same store.
 #[derive(Debug, Clone)]
-#[expect(clippy::large_enum_variant, reason = "a node has only a few")]
 pub enum Store {
     Disk(Disk),
     S3(S3),

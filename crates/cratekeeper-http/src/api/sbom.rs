@@ -168,7 +168,7 @@ pub fn cyclonedx_of<'a>(
                 stored_at_ms = stored_at_ms.max(stored.stored_at_ms);
                 if seen.insert(stored.list.checksum.0) {
                     packages += stored.list.packages;
-                    all.merge(load(&app.store, stored.list).await?);
+                    all.merge(load(&app.cached_store, stored.list).await?);
                 }
             }
             if packages > AUDITED_PACKAGES_MAX {

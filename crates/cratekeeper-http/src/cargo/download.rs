@@ -79,7 +79,7 @@ pub async fn send(
     let (checksum, bytes) = (entry.checksum, entry.tarball_bytes);
     let file = FileResponse {
         has_ranges: false,
-        ..FileResponse::new(&app.store, method, headers, Some(checksum), Some(bytes))
+        ..FileResponse::new(&app.cached_store, method, headers, Some(checksum), Some(bytes))
     };
     let mut response = file.send(|_| open(app, checksum, memory_for(headers))).await?;
     finish(app, caller, method, &entry, version, &mut response);
@@ -92,7 +92,7 @@ pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option
         fast_path::tarball_at(request.uri().path().strip_prefix("/api/v1/crates/")?)?;
     let KnownReader(caller) = fast_path::downloader(app, request)?;
     let entry = crates::tarball_at_once(app, &visibility_for(app, caller.as_ref()), name, version)?;
-    let bytes = app.store.get_popular(&entry.checksum)?;
+    let bytes = app.cached_store.get_popular(&entry.checksum)?;
 
     STREAMS.increment(1);
     SENT_BYTES.increment(bytes.len() as u64);
@@ -124,7 +124,7 @@ fn finish<B>(
 }
 
 async fn open(app: &App, checksum: Checksum, memory: MemoryUse) -> Result<Content, ApiError> {
-    match app.store.get(&checksum, memory).await? {
+    match app.cached_store.get(&checksum, memory).await? {
         Download::Redirect(url) => {
             REDIRECTS.increment(1);
             found(&url).map(Content::Redirect)

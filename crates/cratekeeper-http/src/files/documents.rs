@@ -311,10 +311,15 @@ async fn send(
     let PackageRequest { app, method, headers, .. } = request;
     // These clients were not tested with redirects to the store.
     let open = |part| async move {
-        Ok(Content::stored(file.checksum, app.store.read_cached(file.into(), part).await?))
+        Ok(Content::stored(file.checksum, app.cached_store.read_cached(file.into(), part).await?))
     };
-    let sent =
-        FileResponse::new(&app.store, method, headers, Some(file.checksum), Some(file.bytes));
+    let sent = FileResponse::new(
+        &app.cached_store,
+        method,
+        headers,
+        Some(file.checksum),
+        Some(file.bytes),
+    );
     let mut response = sent.send(open).await?;
 
     let headers = response.headers_mut();

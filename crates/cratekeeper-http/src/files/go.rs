@@ -163,16 +163,16 @@ async fn hidden_retractions(
     let Some(known) = module.versions.get(version).and_then(|it| it.files.get(name)) else {
         return Ok((String::new(), Retractions::default()));
     };
-    let (store, stored) = (&request.app.store, StoredFile::from(&known.file));
+    let (app, stored) = (&request.app, StoredFile::from(&known.file));
     let is_removed = module.versions.get(version).map(|it| it.mark) == Some(Mark::Removed);
     let mut go_mod = Vec::new();
     // The sweep deletes such a file if it retracts nothing, and backups of 0.4.0 can lack it.
-    if store.cached_bytes(stored).is_some() || store.has_file(stored).await? {
+    if app.cached_store.cached_bytes(stored).is_some() || app.store.has_file(stored).await? {
         // Nothing would purge a new copy of a removed file.
         let mut pieces = if is_removed {
-            store.read_file(stored).await?
+            app.store.read_file(stored).await?
         } else {
-            store.read_cached(stored, None).await?.1
+            app.cached_store.read_cached(stored, None).await?.1
         };
         while let Some(piece) = pieces.try_next().await? {
             go_mod.extend_from_slice(&piece);

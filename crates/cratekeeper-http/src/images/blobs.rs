@@ -85,6 +85,12 @@ pub(super) fn describe<'a>(
     FileResponse {
         etag: Some(format!("\"{digest}\"")),
         is_layer: true,
-        ..FileResponse::new(&app.store, &head.method, &head.headers, digest.checksum(), Some(bytes))
+        ..FileResponse::new(
+            &app.cached_store,
+            &head.method,
+            &head.headers,
+            digest.checksum(),
+            Some(bytes),
+        )
     }
 }

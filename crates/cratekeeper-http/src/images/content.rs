@@ -138,7 +138,7 @@ pub(super) async fn read_cached(
         return read(app, object, part.unwrap_or(0..bytes)).await;
     };
     let file = StoredFile::in_object(checksum, object, bytes);
-    let opened = app.store.read_layer(file, part).await;
+    let opened = app.cached_store.read_layer(file, part).await;
     opened.inspect_err(|error| note_loss(app, object, error))
 }
 

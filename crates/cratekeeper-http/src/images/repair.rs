@@ -48,7 +48,7 @@ pub(super) async fn must_have_content(
 ) -> Result<(), ApiError> {
     let is_cached = digest.checksum().is_some_and(|checksum| {
         let file = StoredFile::in_object(checksum, blob.object, blob.bytes);
-        app.store.cached_bytes(file).is_some()
+        app.cached_store.cached_bytes(file).is_some()
     });
     let asked = is_missing(app, blob.object, blob.bytes);
     let is_lost = if is_cached {

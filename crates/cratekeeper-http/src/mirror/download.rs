@@ -83,7 +83,7 @@ pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option
     // Bytes with this checksum can also be those of a private crate.
     let tarball = lookup::tarball_at_once(app, mirror, name, version)
         .filter(|it| mirror.fetches.was_verified(it))?;
-    let bytes = app.store.get_popular(&tarball.checksum)?;
+    let bytes = app.cached_store.get_popular(&tarball.checksum)?;
 
     count(app, mirror, Origin::Cache);
     mirror.measures.cached_bytes.increment(bytes.len() as u64);
@@ -122,7 +122,7 @@ async fn respond(
 ) -> Result<Response, ApiError> {
     let mut file = FileResponse {
         has_ranges: false,
-        ..FileResponse::new(&app.store, method, headers, Some(tarball.checksum), None)
+        ..FileResponse::new(&app.cached_store, method, headers, Some(tarball.checksum), None)
     };
     if method == Method::HEAD && !file.is_current() {
         file.bytes = Some(store(app, mirror, tarball.clone()).await?);
@@ -168,7 +168,7 @@ async fn find(
     if mirror.fetches.is_running(tarball) {
         return Ok(None);
     }
-    match app.store.find(&tarball.checksum, memory).await {
+    match app.cached_store.find(&tarball.checksum, memory).await {
         Ok(Some(found)) => Ok(mirror.fetches.is_verified(tarball).await?.then_some(found)),
         Ok(None) => Ok(None),
         Err(error) if mirror.is_offline() => Err(error.into()),

@@ -9,7 +9,7 @@ use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::UpstreamFile;
 use cratekeeper_domain::{Checksum, UpstreamCrateId, Version, yank_lines};
 use cratekeeper_services::app::App;
-use cratekeeper_store::{Store, StoreError};
+use cratekeeper_store::{CachedStore, Store, StoreError};
 use cratekeeper_upstream::unpack_index_file;
 use futures::{StreamExt, TryStreamExt, stream};
 use tokio::time::timeout;
@@ -30,8 +30,8 @@ pub(super) async fn offline_file(
     if let Some(marked) = file.offline.get() {
         return Ok(Arc::clone(marked));
     }
-    let exact = || exact_file(app.store.clone(), krate.clone(), Arc::clone(file));
-    let Some(cache) = app.store.cache() else {
+    let exact = || exact_file(app.cached_store.clone(), krate.clone(), Arc::clone(file));
+    let Some(cache) = app.cached_store.disk_cache() else {
         return Box::pin(exact()).await;
     };
     // The lookups for a crate with many versions continue after the timeout, so that later requests get their result.
@@ -43,9 +43,9 @@ pub(super) async fn offline_file(
 
     // A mirror records the license of each tarball that it stores. Such a version stays visible, or an outage would make cargo select an older one.
     let (cluster, id) = (app.cluster.clone(), krate.clone());
-    let recorded =
-        spawn_blocking(move || cluster.read().upstream_crate(&id)).await??.unwrap_or_default();
-    let missing = uncached(&app.store, file).into_iter().filter_map(|(version, checksum)| {
+    let recorded = spawn_blocking(move || cluster.read().upstream_crate(&id)).await??.unwrap_or_default();
+    let candidates = without_copy(&app.cached_store, file);
+    let missing = candidates.into_iter().filter_map(|(version, checksum)| {
         let lacks_license = recorded.versions.get(&version).is_some_and(|it| it.license.is_none());
         (lacks_license || cache.is_unstored_crate(&checksum)).then_some(version)
     });
@@ -54,19 +54,19 @@ pub(super) async fn offline_file(
 
 /// Asks blob storage, and keeps the result with the file.
 async fn exact_file(
-    store: Store,
+    store: CachedStore,
     krate: UpstreamCrateId,
     file: Arc<UpstreamFile>,
 ) -> Result<Arc<UpstreamFile>, ApiError> {
     let marked = file.offline.get_or_try_init(|| async {
-        let missing = missing_tarballs(&store, uncached(&store, &file)).await?;
+        let missing = missing_tarballs(store.uncached(), without_copy(&store, &file)).await?;
         with_yanked(&krate, &file, missing).await
     });
     marked.await.cloned()
 }
 
 /// Returns the versions without a copy in the disk cache.
-fn uncached(store: &Store, file: &UpstreamFile) -> Vec<(Version, Checksum)> {
+fn without_copy(store: &CachedStore, file: &UpstreamFile) -> Vec<(Version, Checksum)> {
     let versions = file.tarballs.iter().map(|(version, it)| (version.clone(), it.checksum));
     versions.filter(|(_, checksum)| store.cached_bytes((*checksum).into()).is_none()).collect()
 }

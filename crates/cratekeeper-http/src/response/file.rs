@@ -10,7 +10,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use cratekeeper_domain::{Checksum, PublicId, Rejection};
 use cratekeeper_formats::image::range::{RangeRequest, wanted};
-use cratekeeper_store::{ChunkStream, Edition, FileKey, Store, StoreError};
+use cratekeeper_store::{CachedStore, ChunkStream, Edition, FileKey, StoreError};
 use futures::{Stream, TryStreamExt, stream};
 use http::header::{
     CONTENT_LENGTH, ETAG, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE, LAST_MODIFIED, RANGE,
@@ -27,7 +27,7 @@ const VERIFIED_REST_BYTES_MAX: u64 = 64 * 1024;
 
 /// A request for a file, and what is known about the file before it is opened.
 pub struct FileResponse<'a> {
-    pub store: &'a Store,
+    pub store: &'a CachedStore,
     pub method: &'a Method,
     pub headers: &'a HeaderMap,
     pub checksum: Option<Checksum>,
@@ -80,7 +80,7 @@ impl Content {
 impl<'a> FileResponse<'a> {
     /// Describes a file that never changes, and whose ETag is its checksum.
     pub fn new(
-        store: &'a Store,
+        store: &'a CachedStore,
         method: &'a Method,
         headers: &'a HeaderMap,
         checksum: Option<Checksum>,
@@ -214,7 +214,7 @@ impl<'a> FileResponse<'a> {
         let edition = Edition { modified_ms: self.modified_ms, bytes: self.bytes };
         for key in [self.checksum.map(FileKey::Content), name] {
             if let Some(key) = key
-                && self.store.is_suspect(key, edition).await?
+                && self.store.uncached().is_suspect(key, edition).await?
             {
                 return Ok(true);
             }

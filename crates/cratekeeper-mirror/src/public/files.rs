@@ -22,7 +22,7 @@ use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_cluster::{Cluster, ExecuteError};
 use cratekeeper_domain::{Checksum, FetchedFile, Format, PublicFile, PublicId};
 use cratekeeper_formats::public::Algorithm;
-use cratekeeper_store::Store;
+use cratekeeper_store::CachedStore;
 use cratekeeper_upstream::Upstream;
 use fetching::FileRequest;
 use futures::future::BoxFuture;
@@ -52,7 +52,7 @@ const OPEN_WHEELS_MAX: usize = 16;
 
 pub struct Files {
     cluster: Cluster,
-    store: Store,
+    store: CachedStore,
     pub(super) receiver: Receiver,
     running: SharedTasks<FileId, Growth>,
     storing: StoreScheduler,
@@ -76,7 +76,7 @@ impl Files {
     pub(super) fn new(prober: &Prober, disk: &Arc<DiskSpace>) -> Files {
         let (name, cluster, store) = (&prober.name, &prober.cluster, &prober.store);
         let stored = Arc::new(StoredBytes::new(
-            store.mirror_records(),
+            store.uncached().mirror_records(),
             name,
             prober.upstream.stored_bytes_max(),
             prober.upstream.is_offline(),

@@ -51,7 +51,7 @@ impl GemNames {
     pub(super) fn new(prober: &Arc<Prober>) -> GemNames {
         GemNames {
             prober: Arc::clone(prober),
-            record_store: prober.store.name_records(&prober.name),
+            record_store: prober.store.uncached().name_records(&prober.name),
             known: Mutex::default(),
             loading: tokio::sync::Mutex::default(),
         }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{PublicId, UpstreamName};
 use cratekeeper_formats::go::public::{Excerpt, Head, Record, Tile};
-use cratekeeper_store::Store;
+use cratekeeper_store::CachedStore;
 use cratekeeper_upstream::Upstream;
 use futures::future::BoxFuture;
 use storage::Storage;
@@ -49,7 +49,7 @@ impl Checksums {
         name: &UpstreamName,
         upstream: &Upstream,
         cluster: &Cluster,
-        store: &Store,
+        store: &CachedStore,
         measures: &Arc<Measures>,
     ) -> Option<Checksums> {
         let database = upstream.checksum_database()?;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Format, PublicId, UpstreamName};
 use cratekeeper_formats::public::{Inventory, PublicVersions};
-use cratekeeper_store::Store;
+use cratekeeper_store::CachedStore;
 use cratekeeper_upstream::{Fault, ProbeResponse, Upstream};
 
 use super::go_checksums::Checksums;
@@ -19,7 +19,7 @@ pub struct Prober {
     pub name: UpstreamName,
     pub upstream: Upstream,
     pub cluster: Cluster,
-    pub store: Store,
+    pub store: CachedStore,
     pub measures: Arc<Measures>,
     pub(super) go: Option<Checksums>,
 }

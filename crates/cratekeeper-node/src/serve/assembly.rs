@@ -17,9 +17,10 @@ use cratekeeper_services::listen::running_requests::RunningRequests;
 use cratekeeper_services::listings::Listings;
 use cratekeeper_services::refusals::Refusals;
 use cratekeeper_services::storage::StorageState;
-use cratekeeper_store::{DiskCache, Store};
+use cratekeeper_store::{CachedStore, Store};
 use cratekeeper_upstream::Upstream;
 
+use super::cache::CacheSpace;
 use super::{founding, store};
 use crate::config::{Settings, StartSettings, TarballSettings};
 
@@ -27,9 +28,10 @@ pub(super) fn new_app(
     settings: &Settings,
     cluster: &Cluster,
     store: Store,
-    yielding_cache: Option<DiskCache>,
+    cache: Option<&CacheSpace>,
 ) -> Arc<App> {
     let http = settings.http.clone();
+    let cached_store = CachedStore::new(store.clone(), cache.map(|space| space.cache.clone()));
     let downloads = Arc::new(Downloads::resume(store.download_records(), &settings.data_dir));
     downloads.answer_nodes(cluster);
     let downloaded_by =
@@ -44,13 +46,13 @@ pub(super) fn new_app(
         mirrors: Mirrors::new(
             settings.upstreams.clone(),
             cluster,
-            &store,
+            &cached_store,
             &DiskSpace::new(
                 &settings.data_dir,
                 &http.spool_dir,
                 &store,
                 settings.disk_reserve_bytes,
-                yielding_cache,
+                cache.and_then(CacheSpace::on_data_volume),
             ),
             &http.registry_name,
             known_advisories(settings, cluster, &store),
@@ -61,6 +63,7 @@ pub(super) fn new_app(
         running_requests: RunningRequests::default(),
         cluster: cluster.clone(),
         store,
+        cached_store,
         authentication: Authentication {
             sign_in: settings.sign_in.clone(),
             issuers: Issuers::new(settings.issuers.clone(), &http.public_url),

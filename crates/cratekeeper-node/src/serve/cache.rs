@@ -28,7 +28,7 @@ const CHECKS_PER_MEASUREMENT: u32 = 120;
 
 /// The disk cache of this node, and its place.
 pub(super) struct CacheSpace {
-    cache: DiskCache,
+    pub(super) cache: DiskCache,
     directory: PathBuf,
     rule: LimitRule,
     is_on_data_volume: bool,
@@ -38,16 +38,16 @@ pub(super) struct CacheSpace {
 }
 
 impl CacheSpace {
-    /// Adds the configured cache to a store. Fails only if `cache.directory` belongs to someone else.
+    /// Opens the configured cache for a store. Fails only if `cache.directory` belongs to someone else.
     pub(super) async fn open(
         settings: &Settings,
-        store: Store,
-    ) -> anyhow::Result<(Store, Option<Arc<CacheSpace>>)> {
+        store: &Store,
+    ) -> anyhow::Result<Option<Arc<CacheSpace>>> {
         let directory = &settings.cache.directory;
         let is_off = settings.cache.bytes_max == Some(0);
         // A cache that was turned off still has to delete its copies.
         if store.is_directory() || (is_off && !directory.exists()) {
-            return Ok((store, None));
+            return Ok(None);
         }
 
         let lock = match directory::lock(directory) {
@@ -58,7 +58,7 @@ impl CacheSpace {
                     || matches!(error, DirectoryError::Unusable(..)) =>
             {
                 tracing::warn!(%error, "this node runs without a disk cache");
-                return Ok((store, None));
+                return Ok(None);
             }
             Err(error) => return Err(error.into()),
         };
@@ -67,10 +67,7 @@ impl CacheSpace {
             bytes_max: settings.cache.bytes_max,
             reserve_bytes: settings.disk_reserve_bytes,
         };
-        let cached = store.with_cache(directory.clone(), rule.highest_limit());
-        let Some(cache) = cached.cache().cloned() else {
-            return Ok((cached, None));
-        };
+        let cache = DiskCache::open(directory.clone(), rule.highest_limit());
         // Redirected clients never use the cache.
         let redirects =
             matches!(&settings.tarballs, TarballSettings::S3(s3) if s3.redirect.is_some());
@@ -88,7 +85,7 @@ impl CacheSpace {
         if space.is_on_data_volume {
             space.yield_before_start().await;
         }
-        Ok((cached, Some(Arc::new(space))))
+        Ok(Some(Arc::new(space)))
     }
 
     /// Returns the cache if it uses space that the node's own data can have.

@@ -83,7 +83,7 @@ impl Purger {
         };
 
         let mut sequence = at_start;
-        if let Some(cache) = purger.app.store.cache().cloned() {
+        if let Some(cache) = purger.app.cached_store.disk_cache().cloned() {
             match Position::read(&cache).await {
                 Some(known) if known.history == purger.history => {
                     sequence = known.sequence.min(at_start);
@@ -129,7 +129,7 @@ impl Purger {
     }
 
     async fn save(&self) {
-        if let Some(cache) = self.app.store.cache().filter(|_| !self.has_failed) {
+        if let Some(cache) = self.app.cached_store.disk_cache().filter(|_| !self.has_failed) {
             let position =
                 Position { history: self.history.clone(), sequence: self.previous.sequence };
             position.write(cache).await;
@@ -139,22 +139,22 @@ impl Purger {
     async fn purge(&mut self, files: &HashSet<Checksum>) {
         for checksum in files {
             self.pages.forget_file(checksum);
-            self.app.store.forget_popular(checksum);
+            self.app.cached_store.forget_popular(checksum);
         }
         self.remove_copies(files.iter().copied().collect()).await;
     }
 
     async fn clear(&mut self) {
         self.pages.forget_files();
-        self.app.store.forget_all_popular();
-        if let Some(cache) = self.app.store.cache() {
+        self.app.cached_store.forget_all_popular();
+        if let Some(cache) = self.app.cached_store.disk_cache() {
             let all = cache.checksums().await;
             self.remove_copies(all).await;
         }
     }
 
     async fn remove_copies(&mut self, files: Vec<Checksum>) {
-        if let Some(cache) = self.app.store.cache().filter(|_| !files.is_empty())
+        if let Some(cache) = self.app.cached_store.disk_cache().filter(|_| !files.is_empty())
             && let Err(error) = cache.remove(files).await
         {
             let directory = cache.directory().display();

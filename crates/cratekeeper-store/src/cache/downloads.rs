@@ -21,14 +21,13 @@ use super::{DiskCache, READS, State, WRITES};
 use crate::directory_calls::READ_WITHIN;
 use crate::error::{StoreError, StoreResult};
 use crate::page_cache::open_cached;
-use crate::{ChunkStream, Store, StoredFile};
+use crate::{CachedStore, ChunkStream, StoredFile};
 
 /// A hit is recorded on the disk if the last record is older than this.
 const TOUCH_AFTER_SECONDS: u64 = 60 * 60;
 
-impl Store {
-    /// Returns the size of the whole file, and its bytes or a range of them, for a client. Fails like [`Store::read_file`]. A copy in the
-    /// cache says nothing about the bucket, so repairs and backups must not use this.
+impl CachedStore {
+    /// Returns the size of the whole file, and its bytes or a range of them, for a client. Fails like [`crate::Store::read_file`].
     pub fn read_cached(
         &self,
         file: StoredFile,
@@ -37,7 +36,7 @@ impl Store {
         Box::pin(self.read_for_client(file, range, Presence::Required))
     }
 
-    /// Like [`Store::read_cached`], but verifies the rest of a layer without a copy only for a retry. containerd requests
+    /// Like [`CachedStore::read_cached`], but verifies the rest of a layer without a copy only for a retry. containerd requests
     /// each chunk as such a rest, and image clients verify digests.
     pub async fn read_layer(
         &self,
@@ -46,16 +45,16 @@ impl Store {
     ) -> Result<ChunkStream, StoreError> {
         let rest = range.clone().filter(|it| it.start > 0 && Some(it.end) == file.bytes());
         if let (Some(rest), Some(object), None) = (rest, file.object(), self.cached_bytes(file))
-            && !self.proven().scans.note_rest(file.checksum, rest.start)
+            && !self.scans.note_rest(file.checksum, rest.start)
         {
-            return self.read_object(&object, rest, None).await;
+            return self.uncached().read_object(&object, rest, None).await;
         }
         Ok(self.read_cached(file, range).await?.1)
     }
 
     /// Returns the size of the file if the cache has a complete copy. Accesses neither the disk nor the bucket.
     pub fn cached_bytes(&self, file: StoredFile) -> Option<u64> {
-        let entry = *self.cache()?.0.state.lock().index.peek(&file.checksum)?;
+        let entry = *self.disk_cache()?.0.state.lock().index.peek(&file.checksum)?;
         file.can_have(entry.bytes).then_some(entry.bytes)
     }
 
@@ -67,8 +66,8 @@ impl Store {
     ) -> StoreResult<Content> {
         let part = range.filter(|range| range.start > 0 || Some(range.end) != file.bytes());
         // Most hits need no origin.
-        let origin = || Origin { store: self.clone(), file, presence };
-        let Some(cache) = self.cache() else {
+        let origin = || self.origin(file, presence);
+        let Some(cache) = self.disk_cache() else {
             return Box::pin(origin().read(part)).await;
         };
 

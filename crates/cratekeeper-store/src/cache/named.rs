@@ -9,27 +9,27 @@ use futures::future::BoxFuture;
 use super::DiskCache;
 use super::blocks::BLOCK_BYTES;
 use super::fill::Fill;
-use super::origin::{Origin, Presence};
-use crate::Store;
+use super::origin::Presence;
+use crate::CachedStore;
 
-impl Store {
+impl CachedStore {
     /// Writes a copy in the background, unless the name has one or the cache cannot accept it. A name must always mean the same content.
     pub fn keep_copy(&self, name: Checksum, content: Bytes) {
-        let Some(cache) = self.cache() else {
+        let Some(cache) = self.disk_cache() else {
             return;
         };
         let key = key_of(name);
-        let origin = Origin { store: self.clone(), file: key.into(), presence: Presence::Optional };
+        let origin = self.origin(key.into(), Presence::Optional);
         let mut state = cache.0.state.lock();
         if state.index.peek(&key).is_none() && !state.fills.contains_key(&key) {
             Fill::start(cache, &mut state, &origin, Some(content), None);
         }
     }
 
-    /// Returns what [`Store::keep_copy`] has written, if it is still there and intact. Never asks the bucket.
+    /// Returns what [`CachedStore::keep_copy`] has written, if it is still there and intact. Never asks the bucket.
     pub fn read_copy(&self, name: Checksum) -> BoxFuture<'_, Option<Bytes>> {
         Box::pin(async move {
-            let (cache, key) = (self.cache()?, key_of(name));
+            let (cache, key) = (self.disk_cache()?, key_of(name));
             match cache.read_whole(key).await {
                 Ok(content) => content,
                 Err(error) => {
@@ -40,10 +40,10 @@ impl Store {
         })
     }
 
-    /// Deletes what [`Store::keep_copy`] has written.
+    /// Deletes what [`CachedStore::keep_copy`] has written.
     pub fn remove_copy(&self, name: Checksum) -> BoxFuture<'_, io::Result<()>> {
         Box::pin(async move {
-            match self.cache() {
+            match self.disk_cache() {
                 Some(cache) => cache.remove(vec![key_of(name)]).await,
                 None => Ok(()),
             }

@@ -5,9 +5,9 @@ use std::ops::Range;
 use futures::future::ready;
 use futures::{StreamExt, TryStreamExt};
 
-use super::ranges;
+use super::ranges::{self, Scans};
 use crate::error::{StoreError, StoreResult};
-use crate::{ChunkStream, Store, StoredFile};
+use crate::{CachedStore, ChunkStream, Store, StoredFile};
 
 /// The size of a whole file, and the requested part of its bytes.
 pub(super) type Content = (u64, ChunkStream);
@@ -22,8 +22,15 @@ pub(crate) enum Presence {
 #[derive(Debug, Clone)]
 pub(super) struct Origin {
     pub(super) store: Store,
+    pub(super) scans: Scans,
     pub(super) file: StoredFile,
     pub(super) presence: Presence,
+}
+
+impl CachedStore {
+    pub(super) fn origin(&self, file: StoredFile, presence: Presence) -> Origin {
+        Origin { store: self.uncached().clone(), scans: self.scans.clone(), file, presence }
+    }
 }
 
 impl Origin {

@@ -17,7 +17,7 @@ use super::fill::{Fill, Handover};
 use super::origin::{Origin, Presence};
 use super::{DiskCache, LOAD_STEP, READS, State};
 use crate::directory_calls::READ_WITHIN;
-use crate::{Store, StoreError};
+use crate::{CachedStore, StoreError};
 
 /// Number of concurrent fetches. With the next two limits, a node fetches up to 320 crates or 32 MiB a second.
 const SLOTS: usize = 8;
@@ -42,14 +42,14 @@ enum Finding {
     Corrupt,
 }
 
-impl Store {
+impl CachedStore {
     /// Fetches the wanted crates, and calls `report` after each change. Returns only if there is no cache.
     pub fn keep_prefetching<'a>(
         &'a self,
         report: &'a (dyn Fn(CrateCounts) + Sync),
     ) -> BoxFuture<'a, ()> {
         Box::pin(async move {
-            if let Some(cache) = self.cache() {
+            if let Some(cache) = self.disk_cache() {
                 join(cache.keep_fetching(self, report), cache.watch_for_deletion()).await;
             }
         })
@@ -117,7 +117,7 @@ impl DiskCache {
         self.0.state.lock().index.crates.counts()
     }
 
-    async fn keep_fetching(&self, store: &Store, report: &(dyn Fn(CrateCounts) + Sync)) {
+    async fn keep_fetching(&self, store: &CachedStore, report: &(dyn Fn(CrateCounts) + Sync)) {
         let mut running = FuturesUnordered::new();
         loop {
             while running.len() < SLOTS
@@ -144,10 +144,9 @@ impl DiskCache {
     }
 
     /// Makes one attempt, and then keeps its slot for as long as the rate limit demands.
-    async fn prefetch(&self, store: &Store, checksum: Checksum) {
+    async fn prefetch(&self, store: &CachedStore, checksum: Checksum) {
         let began = Instant::now();
-        let origin =
-            Origin { store: store.clone(), file: checksum.into(), presence: Presence::Optional };
+        let origin = store.origin(checksum.into(), Presence::Optional);
         let finding = match self.change(|state| self.start_prefetch(state, &origin)) {
             Some((fill, handover)) => finish(fill, handover).await,
             None => Finding::Nothing,

@@ -18,7 +18,7 @@ use super::blocks::BLOCK_BYTES;
 use super::fill::BLOCK_WITHIN;
 use super::origin::{Content, Origin};
 use crate::error::{StoreError, StoreResult};
-use crate::{ChunkStream, FileKey, Fingerprint, Store, StoredFile};
+use crate::{CachedStore, ChunkStream, FileKey, Fingerprint, StoredFile};
 
 /// During a scan, the client gets one byte in each interval, so that no load balancer gives up.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(3);
@@ -86,10 +86,10 @@ impl Scans {
     }
 }
 
-impl Store {
+impl CachedStore {
     /// Makes the next range without a copy verify the whole file again, unless that has just happened.
     pub fn forget_scan(&self, checksum: &Checksum) {
-        self.proven().scans.forget_older(checksum, TRUSTED_FOR);
+        self.scans.forget_older(checksum, TRUSTED_FOR);
     }
 }
 
@@ -123,7 +123,7 @@ pub(super) async fn read(origin: Origin, range: Range<u64>) -> StoreResult<Conte
         return Err(StoreError::Corrupt(file.item()));
     }
 
-    let scan = store.proven().scans.join(&origin, bytes);
+    let scan = origin.scans.join(&origin, bytes);
     let mut reader = Box::new(RangeReader { origin, bytes, scan, left: range, blocks: None });
     let first = reader.next().await?;
     let rest = try_unfold(reader, async |mut reader| {

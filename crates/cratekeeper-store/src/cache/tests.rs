@@ -24,7 +24,7 @@ use super::fill::PAUSE;
 use super::{DiskCache, STALL_PAUSE};
 use crate::faulty_s3::{Call, Fault, FaultyS3};
 use crate::layout::{OBJECTS, name_of};
-use crate::{ChunkStream, FileKey, MemoryUse, Store, StoreError, StoredFile, new_object_id};
+use crate::{CachedStore, ChunkStream, FileKey, MemoryUse, StoreError, StoredFile, new_object_id};
 
 const BLOCK: usize = BLOCK_BYTES as usize;
 const LARGE: usize = 3 * BLOCK + 1000;
@@ -36,13 +36,13 @@ const SMALL_SPACE: u64 = 4096;
 struct Tested {
     s3: Arc<FaultyS3>,
     volume: TempDir,
-    store: Store,
+    store: CachedStore,
 }
 
 impl Tested {
     async fn new(limit_bytes: u64) -> Tested {
         let (s3, volume) = (FaultyS3::start(), TempDir::new().unwrap());
-        let store = s3.store(None);
+        let store = CachedStore::new(s3.store(None), None);
         let mut tested = Tested { s3, volume, store };
         tested.restart(limit_bytes);
         tested.cache().loaded().await;
@@ -50,7 +50,8 @@ impl Tested {
     }
 
     fn restart(&mut self, limit_bytes: u64) {
-        self.store = self.s3.store(None).with_cache(self.root(), limit_bytes);
+        let cache = DiskCache::open(self.root(), limit_bytes);
+        self.store = CachedStore::new(self.s3.store(None), Some(cache));
     }
 
     fn root(&self) -> PathBuf {
@@ -58,7 +59,7 @@ impl Tested {
     }
 
     fn cache(&self) -> &DiskCache {
-        self.store.cache().unwrap()
+        self.store.disk_cache().unwrap()
     }
 
     fn object(&self, content: &[u8]) -> StoredFile {
@@ -256,6 +257,7 @@ async fn a_range_fails_if_it_has_or_completes_corrupt_bytes() {
             assert!(
                 tested
                     .store
+                    .uncached()
                     .is_suspect(FileKey::Content(file.checksum), crate::Edition::default())
                     .await
                     .unwrap()

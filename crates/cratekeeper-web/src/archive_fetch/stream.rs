@@ -22,7 +22,7 @@ pub(crate) async fn read_stored<T: Send + 'static>(
     read: impl FnOnce(&mut dyn Read) -> io::Result<T> + Send + 'static,
 ) -> Result<T, ApiError> {
     let turn = TURNS.acquire().await;
-    let (_, stream) = app.store.read_cached(stored, None).await?;
+    let (_, stream) = app.cached_store.read_cached(stored, None).await?;
     let mut file =
         Arriving { stream, runtime: Handle::current(), chunk: Bytes::new(), failure: None };
     spawn_blocking(move || {

@@ -70,7 +70,7 @@ impl Archives {
 
 async fn read(app: &App, stored: StoredArchive) -> Result<Arc<DocsArchive>, ApiError> {
     let _turn = READING.acquire().await;
-    let (_, mut stream) = app.store.read_cached(stored.into(), None).await?;
+    let (_, mut stream) = app.cached_store.read_cached(stored.into(), None).await?;
     let mut bytes = Vec::with_capacity(usize::try_from(stored.bytes).unwrap_or_default());
     loop {
         let next = timeout(TARBALL_PAUSE_MAX, stream.next()).await;

@@ -55,10 +55,15 @@ pub(super) async fn download(
     })?;
     let stored = (&file.file).into();
     let open = |part| async move {
-        Ok(Content::stored(file.file.checksum, app.store.read_cached(stored, part).await?))
+        Ok(Content::stored(file.file.checksum, app.cached_store.read_cached(stored, part).await?))
     };
-    let whole =
-        FileResponse::new(&app.store, &Method::GET, &visit.headers, Some(file.file.checksum), None);
+    let whole = FileResponse::new(
+        &app.cached_store,
+        &Method::GET,
+        &visit.headers,
+        Some(file.file.checksum),
+        None,
+    );
     let mut response = FileResponse { etag: None, has_ranges: false, ..whole }.send(open).await?;
     count_download(app, visitor, id, &version);
     note_download(app, visitor, id, &version);

@@ -104,7 +104,7 @@ pub(super) async fn stored_package(
             checksum: *checksum,
         };
         // If the store does not answer, the page has no readme.
-        let is_cached = app.store.cached_bytes((*checksum).into()).is_some();
+        let is_cached = app.cached_store.cached_bytes((*checksum).into()).is_some();
         if (is_cached || matches!(app.store.contains(checksum).await, Ok(true)))
             && let Ok(true) = mirror.fetches.is_verified(&tarball).await
         {

@@ -56,7 +56,7 @@ pub(super) async fn contents(
                 None if *packages > AUDITED_PACKAGES_MAX => {
                     ListFacts::from_unread(Gap::TooManyPackages)
                 }
-                None => match load(&app.store, object).await {
+                None => match load(&app.cached_store, object).await {
                     Ok(list) => {
                         let facts = ListFacts::new(&list, Gap::in_list(&list, Some(origin)));
                         *packages += list.packages();

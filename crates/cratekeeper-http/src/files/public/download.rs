@@ -126,7 +126,7 @@ async fn send(
     let mut file = FileResponse {
         is_new: known.is_none(),
         public: Some((id, name)),
-        ..FileResponse::new(&app.store, method, headers, allowed.checksum, None)
+        ..FileResponse::new(&app.cached_store, method, headers, allowed.checksum, None)
     };
     // Parts always come through the disk cache.
     let wants_part = headers.contains_key(RANGE) && !allowed.may_be_gone;

@@ -123,7 +123,7 @@ async fn fixed(
     let file = FileResponse {
         modified_ms,
         public: Some((id, file_name(id.name()))),
-        ..FileResponse::new(&app.store, method, headers, known.map(|it| it.checksum), bytes)
+        ..FileResponse::new(&app.cached_store, method, headers, known.map(|it| it.checksum), bytes)
     };
     let sending = file.send(|part| {
         let opened = arriving.take().filter(|_| part.is_none());
@@ -158,7 +158,7 @@ async fn changing(
         modified_ms: found.modified_ms(),
         is_fixed: false,
         public: Some((id, file_name(id.name()))),
-        ..FileResponse::new(&app.store, method, headers, found.checksum(), found.bytes)
+        ..FileResponse::new(&app.cached_store, method, headers, found.checksum(), found.bytes)
     };
     let sending = file.send(|part| async move {
         Ok(Content::new(found.bytes, mirror.open_changing(id, found, part).await?))

@@ -59,7 +59,7 @@ impl PublicMirror {
             if let Err(failure) = Box::pin(fetch.run()).await {
                 fetch.reports.send_replace(Some(Err(failure.clone())));
                 let key = FileKey::Public(&id, file_name(id.name()));
-                fetch.file.fail(&fetch.mirror.prober.store, key, false, failure).await;
+                fetch.file.fail(fetch.mirror.prober.store.uncached(), key, false, failure).await;
             }
         })
     }

@@ -4,10 +4,10 @@
 use bytes::Bytes;
 use cratekeeper_base::SizedCache;
 use cratekeeper_domain::{Checksum, PublicId};
-use cratekeeper_store::{Entry, Stamp, Store};
+use cratekeeper_store::{CachedStore, Entry, Stamp};
 
 pub(super) struct Copies {
-    store: Store,
+    store: CachedStore,
     /// The name of each copy, and the stamp of its record.
     newest: SizedCache<PublicId, (Checksum, Stamp)>,
 }
@@ -25,7 +25,7 @@ impl NamedEntry {
 }
 
 impl Copies {
-    pub(super) fn new(store: &Store) -> Copies {
+    pub(super) fn new(store: &CachedStore) -> Copies {
         Copies { store: store.clone(), newest: SizedCache::default() }
     }
 
@@ -42,7 +42,7 @@ impl Copies {
 
     /// Writes the copy in the background, and deletes the previous one.
     pub(super) fn replace(&self, id: &PublicId, NamedEntry { name, entry }: NamedEntry) {
-        if self.store.is_directory() {
+        if self.store.uncached().is_directory() {
             return;
         }
         let mut newest = self.newest.lock();

@@ -7,7 +7,7 @@ use std::time::Duration;
 use cratekeeper_base::with_causes;
 use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{Checksum, Format, PublicId, UpstreamName};
-use cratekeeper_store::{Entry, RecordStore, RecordStoreError, Stamp, Store};
+use cratekeeper_store::{CachedStore, Entry, RecordStore, RecordStoreError, Stamp, Store};
 use tokio::sync::{Mutex as Turn, MutexGuard, watch};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -57,10 +57,10 @@ pub(super) struct LoadedRecord {
 }
 
 impl Records {
-    pub(super) fn new(upstream: &UpstreamName, store: &Store) -> Records {
+    pub(super) fn new(upstream: &UpstreamName, store: &CachedStore) -> Records {
         Records(Arc::new(Shared {
             upstream: upstream.clone(),
-            store: store.clone(),
+            store: store.uncached().clone(),
             kept: SizedCache::new(memory::UPSTREAM_DOCUMENTS),
             answers: SizedCache::new(memory::UPSTREAM_ANSWERS),
             editions: SizedCache::default(),

@@ -103,7 +103,7 @@ impl PublicMirror {
             Err(failure) => {
                 let key = FileKey::Public(&wanted.id, &wanted.name);
                 let may_change = wanted.id.format().facts().mirrors_paths;
-                return file.fail(&self.files.store, key, may_change, failure).await;
+                return file.fail(self.files.store.uncached(), key, may_change, failure).await;
             }
         };
         file.finish(Ok(Arc::clone(&content)));
@@ -330,7 +330,8 @@ impl PublicMirror {
     /// Returns whether the object was written.
     async fn write(&self, wanted: &FileRequest, content: &SpooledFile, object: ObjectId) -> bool {
         let files = &self.files;
-        let writing = content.link_as(object, &files.store, &files.receiver.disk.spool_dir);
+        let writing =
+            content.link_as(object, files.store.uncached(), &files.receiver.disk.spool_dir);
         let written = writing.await.inspect_err(|error| {
             tracing::warn!(package = %wanted.id, file = wanted.name, error = with_causes(error), "cannot store the tarball of an upstream; clients received it, but it must be fetched again");
         });

@@ -57,14 +57,14 @@ impl PublicMirror {
         part: Option<Range<u64>>,
         from: ReadFrom,
     ) -> Result<ChunkStream, StoreError> {
-        let store = &self.files.store;
         // The store has verified the beginning of a part, or sends it very slowly.
         let is_part = part.is_some();
         let mut rest = match (from, part) {
             (ReadFrom::Store, None) => {
+                let store = self.files.store.uncached();
                 store.mark_if_corrupt(stored.checksum, store.read_file(stored).await?).fuse()
             }
-            (_, part) => store.read_cached(stored, part).await?.1.fuse(),
+            (_, part) => self.files.store.read_cached(stored, part).await?.1.fuse(),
         };
         let (mut first, mut bytes) = (Vec::new(), 0);
         while !is_part

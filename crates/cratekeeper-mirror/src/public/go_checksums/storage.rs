@@ -8,7 +8,7 @@ use cratekeeper_base::with_causes;
 use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{Checksum, UpstreamName};
 use cratekeeper_formats::go::public::Head;
-use cratekeeper_store::{RecordStore, RecordStoreError, Stamp, Store};
+use cratekeeper_store::{CachedStore, RecordStore, RecordStoreError, Stamp};
 use parking_lot::Mutex;
 
 use super::{DATABASE, LATEST};
@@ -18,7 +18,7 @@ const NO_STORE: &str = "the blob storage of this registry does not answer";
 
 pub(super) struct Storage {
     upstream: UpstreamName,
-    store: Store,
+    store: CachedStore,
     /// If the operator configures another database, nothing of the old one is used.
     database: u32,
     kept: SizedCache<String, Bytes>,
@@ -26,7 +26,7 @@ pub(super) struct Storage {
 }
 
 impl Storage {
-    pub(super) fn new(upstream: &UpstreamName, store: &Store, database: u32) -> Storage {
+    pub(super) fn new(upstream: &UpstreamName, store: &CachedStore, database: u32) -> Storage {
         Storage {
             upstream: upstream.clone(),
             store: store.clone(),
@@ -132,7 +132,7 @@ impl Storage {
 
     fn place(&self, path: &str) -> (RecordStore, String) {
         let key = self.key(path);
-        let record_store = self.store.metadata_records(&self.upstream, key.0[0]);
+        let record_store = self.store.uncached().metadata_records(&self.upstream, key.0[0]);
         (record_store, key.to_string())
     }
 

@@ -64,7 +64,7 @@ impl Prefetcher {
             app.cluster.report_cached_crates(counts.cached as u64, counts.missing as u64);
         };
         tokio::join!(
-            app.store.keep_prefetching(&report),
+            app.cached_store.keep_prefetching(&report),
             self.follow(),
             watch_mirrors(&app, &cache),
             Box::pin(keep_ranking(&app, &cache))

@@ -5,7 +5,7 @@ use std::io;
 use cratekeeper_base::compute;
 use cratekeeper_domain::SbomObject;
 use cratekeeper_formats::sbom::Sbom;
-use cratekeeper_store::{Store, StoreError};
+use cratekeeper_store::{CachedStore, StoreError};
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
 
@@ -19,7 +19,7 @@ pub enum SbomReadError {
 }
 
 /// Reads and verifies a list. It can name hidden packages.
-pub fn load(store: &Store, list: SbomObject) -> BoxFuture<'_, Result<Sbom, SbomReadError>> {
+pub fn load(store: &CachedStore, list: SbomObject) -> BoxFuture<'_, Result<Sbom, SbomReadError>> {
     Box::pin(async move {
         let (_, pieces) = store.read_cached(list.into(), None).await?;
         let bytes: Vec<u8> = pieces.map_ok(Vec::from).try_concat().await?;

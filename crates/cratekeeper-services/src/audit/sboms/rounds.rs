@@ -213,7 +213,7 @@ impl Rounds {
         let read = |(key, list): (ListKey, SbomObject)| async move {
             let reading = async {
                 anyhow::ensure!(!index.read().is_full(), "the index in memory is full");
-                let (_, pieces) = app.store.read_cached(list.into(), None).await?;
+                let (_, pieces) = app.cached_store.read_cached(list.into(), None).await?;
                 let bytes: Vec<u8> = pieces.map_ok(Vec::from).try_concat().await?;
                 let decoded = Sbom::from_stored_without_licenses(&bytes)?;
                 index.write().add(key, &decoded);

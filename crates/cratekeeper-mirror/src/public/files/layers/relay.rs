@@ -170,7 +170,7 @@ impl PublicMirror {
         client: Option<Client>,
         object: Option<ObjectId>,
     ) -> Option<(Checksum, Option<ObjectId>)> {
-        let (store, uploads) = (&self.files.store, &self.files.receiver.disk.spool_dir);
+        let (store, uploads) = (self.files.store.uncached(), &self.files.receiver.disk.spool_dir);
         let writer = match object {
             Some(object) => store.copy_object(object, uploads).await.inspect_err(not_stored).ok(),
             None => None,

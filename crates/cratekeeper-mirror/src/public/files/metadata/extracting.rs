@@ -41,7 +41,7 @@ impl PublicMirror {
             let store = &self.files.store;
             let chunks = match file.object().filter(|_| store.cached_bytes(file).is_none()) {
                 // A ZIP file has checksums of its own, so the rest of it need not be read.
-                Some(object) => store.read_object(&object, range, None).await?,
+                Some(object) => store.uncached().read_object(&object, range, None).await?,
                 None => store.read_cached(file, Some(range)).await?.1,
             };
             chunks.try_collect::<Vec<Bytes>>().await

@@ -7,19 +7,23 @@ use bytes::Bytes;
 use cratekeeper_base::with_causes;
 use cratekeeper_base::{SizedCache, memory};
 use cratekeeper_domain::{Checksum, UpstreamName};
-use cratekeeper_store::{RecordStore, Store};
+use cratekeeper_store::{CachedStore, RecordStore};
 
 use crate::stored_bytes::StoredBytes;
 
 pub(crate) struct Records {
     upstream: UpstreamName,
-    store: Store,
+    store: CachedStore,
     stored: Arc<StoredBytes>,
     kept: SizedCache<Checksum, Bytes>,
 }
 
 impl Records {
-    pub(crate) fn new(upstream: &UpstreamName, store: &Store, stored: Arc<StoredBytes>) -> Records {
+    pub(crate) fn new(
+        upstream: &UpstreamName,
+        store: &CachedStore,
+        stored: Arc<StoredBytes>,
+    ) -> Records {
         Records {
             upstream: upstream.clone(),
             store: store.clone(),
@@ -78,7 +82,7 @@ impl Records {
     }
 
     fn record_store(&self, key: Checksum) -> RecordStore {
-        self.store.metadata_records(&self.upstream, key.0[0])
+        self.store.uncached().metadata_records(&self.upstream, key.0[0])
     }
 }
 
