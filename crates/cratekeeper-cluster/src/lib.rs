@@ -60,8 +60,8 @@ pub use node::membership::removal_notice::RemovalNotice;
 pub use node::startup::restore::{has_node, restore, was_interrupted};
 pub use node::startup::volume::needs_another_volume;
 pub use peer::check_peer_certificate;
-pub use serving::{Admission, BuildOutlook, Reason, RequestKind};
 pub use read::ReadView;
+pub use serving::{Admission, BuildOutlook, Reason, RequestKind};
 
 /// Release of this node, as reported to other nodes.
 pub const RELEASE: &str = env!("CARGO_PKG_VERSION");

@@ -1,8 +1,11 @@
 //! A closed registry gets the checksum database in excerpts, which fit together in any order. It also gets modules without files.
 
+use std::collections::BTreeSet;
+use std::fs;
+
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
-use cratekeeper_tests::{GoUpstream, S3Server, Scratch, mirroring_go};
+use cratekeeper_tests::{GoUpstream, S3Server, Scratch, files_below, mirroring_go};
 use reqwest::Method;
 use serde_json::json;
 
@@ -37,18 +40,29 @@ async fn excerpts_of_the_checksum_database_fit_in_any_order() {
         excerpts.push(exporter.get(&wanted).await.expect_ok(&wanted).body);
         since_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() + 1;
     }
-    for place in [1, 2, 0, 1] {
-        let (excerpt, hash) = (excerpts[place].clone(), Checksum::of(&excerpts[place]));
-        let path = format!("{RECORD}?name=checksums-0-0-1&sha256={hash}");
-        let imported = importer.send(Method::PUT, &path, Some(excerpt)).await;
-        imported.expect_ok(&path);
-    }
+    let import_all = async || {
+        for place in [1, 2, 0, 1] {
+            let (excerpt, hash) = (excerpts[place].clone(), Checksum::of(&excerpts[place]));
+            let path = format!("{RECORD}?name=checksums-0-0-1&sha256={hash}");
+            let imported = importer.send(Method::PUT, &path, Some(excerpt)).await;
+            imported.expect_ok(&path);
+        }
+    };
+    import_all().await;
     // A node answers only after it has verified the record with the tiles that clients need.
     for version in versions {
         let path = format!("{DATABASE}/lookup/example.net/kit@{version}");
         let theirs = importer.get(&path).await.expect_ok(&path);
         assert_eq!(theirs.text(), exporter.get(&path).await.text());
     }
+
+    // Another import repairs lost records and tiles, although the node has them in memory. The head (JSON) and the empty lock stay.
+    let mut lost = BTreeSet::new();
+    files_below(&closed.store().join("public/metadata/go"), &mut lost);
+    lost.retain(|file| fs::read(file).unwrap().first().is_some_and(|byte| *byte != b'{'));
+    lost.iter().for_each(|file| fs::remove_file(file).unwrap());
+    import_all().await;
+    assert!(lost.len() > versions.len() && lost.iter().all(|file| file.exists()), "{lost:?}");
 
     // No event names this module, so the export must find it in the bucket.
     upstream.publish("example.net/Graph", "v0.5.2", &[]);

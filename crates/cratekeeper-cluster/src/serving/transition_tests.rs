@@ -7,8 +7,8 @@ use tokio::time::Instant;
 
 use super::*;
 use crate::api::{Claim, Delay, MemberRole, StoreUse};
-use cratekeeper_state::LogIndex;
 use crate::read_lease::TICK;
+use cratekeeper_state::LogIndex;
 
 pub(super) const GRACE: Duration = Duration::from_secs(100);
 

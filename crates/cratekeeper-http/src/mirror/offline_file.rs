@@ -43,7 +43,8 @@ pub(super) async fn offline_file(
 
     // A mirror records the license of each tarball that it stores. Such a version stays visible, or an outage would make cargo select an older one.
     let (cluster, id) = (app.cluster.clone(), krate.clone());
-    let recorded = spawn_blocking(move || cluster.read().upstream_crate(&id)).await??.unwrap_or_default();
+    let recorded =
+        spawn_blocking(move || cluster.read().upstream_crate(&id)).await??.unwrap_or_default();
     let candidates = without_copy(&app.cached_store, file);
     let missing = candidates.into_iter().filter_map(|(version, checksum)| {
         let lacks_license = recorded.versions.get(&version).is_some_and(|it| it.license.is_none());

@@ -20,8 +20,8 @@ use crate::node::integrity::progress::{
 };
 use crate::node::{JoinedNode, Node};
 use crate::raft::promised;
-use crate::serving::{Observation, Probe};
 use crate::raft_types::index_of;
+use crate::serving::{Observation, Probe};
 use cratekeeper_base::with_causes;
 
 /// In the data directory: how often a node was started with it.

@@ -9,8 +9,8 @@ use tokio::time::Instant;
 use super::storage::within;
 use crate::node::gauges::age;
 use crate::node::{JoinedNode, Node, checked_json};
-use crate::serving::QuorumRecord;
 use crate::raft_types::index_of;
+use crate::serving::QuorumRecord;
 
 const TICK: Duration = Duration::from_millis(250);
 const WRITE_INTERVAL: Duration = Duration::from_secs(2);

@@ -11,8 +11,8 @@ use crate::disk_condition::{DISK_WAIT_MAX, DiskCondition};
 use crate::node::gauges::age;
 use crate::node::serving::give_way::PEER_TIMEOUT;
 use crate::node::{JoinedNode, Node};
-use crate::serving::{Observation, Probe};
 use crate::raft_types::index_of;
+use crate::serving::{Observation, Probe};
 
 const ECHO_TIMEOUT: Duration = Duration::from_secs(5);
 

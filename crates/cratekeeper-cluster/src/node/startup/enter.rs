@@ -10,8 +10,8 @@ use crate::api::{Start, StoreOwner, StoreProblem};
 use crate::identity::Identity;
 use crate::node::Node;
 use crate::node::serving::storage;
-use crate::serving::Observation;
 use crate::raft_types::RaftRows;
+use crate::serving::Observation;
 use cratekeeper_base::with_causes;
 
 const STORE_RETRY_INTERVAL: Duration = Duration::from_secs(1);

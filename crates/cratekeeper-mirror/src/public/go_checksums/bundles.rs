@@ -70,9 +70,16 @@ impl Checksums {
         for path in excerpt.paths() {
             if let Some((tile, _)) = Tile::parse(path) {
                 // An older bundle can still arrive, and need it.
-                self.tile(&head, tile, source).await?;
-            } else if path != LATEST && self.stored(path).await.ok().flatten().is_none() {
-                Box::pin(self.add(path, source)).await?;
+                let content = self.tile(&head, tile, source).await?;
+                if tile.width(head.size()) == Tile::FULL {
+                    self.storage.repair(&tile.path(Tile::FULL), content).await?;
+                }
+            } else if path != LATEST {
+                if let Ok(Some((record, _))) = self.stored(path).await {
+                    self.storage.repair(path, record.answer("").into()).await?;
+                } else {
+                    Box::pin(self.add(path, source)).await?;
+                }
             }
         }
         Ok(())

@@ -65,6 +65,16 @@ impl Storage {
         Ok(())
     }
 
+    /// Writes verified content unless the store itself has it. [`Storage::get`] cannot show that, because it uses copies.
+    pub(super) async fn repair(&self, path: &str, content: Bytes) -> Result<(), MirrorFailure> {
+        let (record_store, name) = self.place(path);
+        let stored = record_store.content(&name).await.map_err(|it| self.failed(&it))?;
+        if stored.as_ref() == Some(&content) {
+            return Ok(());
+        }
+        self.put(path, content).await
+    }
+
     /// Returns the head if it has at least this size.
     pub(super) async fn head_with(&self, size: u64) -> Result<Option<Arc<Head>>, MirrorFailure> {
         self.head_that(|head| head.size() >= size).await
