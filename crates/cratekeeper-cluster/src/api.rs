@@ -39,7 +39,7 @@ pub trait StoreOwnership: Send + Sync {
     /// Called when a node starts again with its volume. Checks that no other history has taken over the store.
     fn confirm(&self, owner: StoreOwner) -> CheckFuture<'_>;
 
-    /// Called while the node runs. Reads the claim, and reports a problem with it to the operator. The leader completes a provisional one.
+    /// Called while the node runs. Reads the claim, and reports a problem with it to the operator.
     fn review_claim(&self, lineage: Lineage, leads: bool) -> RecordFuture<Claim>;
 
     /// Called every few seconds. Tries an upload if the last one has failed. With `is_due`, it also looks for uploads that hang.

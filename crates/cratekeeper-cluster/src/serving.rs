@@ -60,7 +60,7 @@ pub(crate) enum Phase {
     },
 }
 
-/// The parts are independent: a node can drain, lack a quorum and have a fault at once.
+/// The parts are independent: a node can drain, lack a quorum and have a fault at the same time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ServingState {
     rules: ServingRules,

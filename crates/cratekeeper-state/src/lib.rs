@@ -1,6 +1,6 @@
 //! The state of a node in its own RocksDB: events, projections, and what is applied. See `families.rs` for the schema.
 //!
-//! This crate knows neither Raft nor whether the node is current. Only `cratekeeper-cluster` uses it, and checks that before a query.
+//! This crate does not depend on openraft, and does not know whether the node is current. `cratekeeper-cluster` checks that before a query.
 
 pub mod administrators;
 mod append;

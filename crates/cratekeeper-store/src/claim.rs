@@ -73,6 +73,11 @@ impl Store {
         found
     }
 
+    /// What [`Store::watch_claim`] has found last.
+    pub fn last_claim(&self) -> Option<String> {
+        self.condition().last_claim.lock().clone().flatten()
+    }
+
     /// Returns whether the claim has returned or changed since the last call. The store may then lack files that it had before.
     pub fn take_replacement(&self) -> bool {
         self.condition().was_replaced.swap(false, Ordering::Relaxed)

@@ -21,7 +21,7 @@ impl Cluster {
 
     /// Whether a read, and the check of its token, would be admitted without any wait. Otherwise, it must take the router.
     pub fn serves_at_once(&self, has_token: bool) -> bool {
-        self.node.ask(|state, signals| state.serves_at_once(has_token, signals))
+        self.node.serves_at_once(has_token)
     }
 
     /// Returns when a read that has just arrived may be served. It fails after 1.6 seconds without an answer of the leader. While the node

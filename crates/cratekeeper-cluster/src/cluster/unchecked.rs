@@ -15,7 +15,7 @@ use crate::api::{MirroredTarball, ReadError, VersionSummary};
 
 /// Rules for an item that another query finds. Such an item is served before the node has caught up, so these must answer, too.
 impl Cluster {
-    /// Returns teams, trusted pipelines and reading limits, as applied on this node. They are always in memory.
+    /// Returns teams, trusted pipelines and read permissions, as applied on this node. They are always in memory.
     pub fn access(&self) -> Arc<Access> {
         self.node.state().access()
     }

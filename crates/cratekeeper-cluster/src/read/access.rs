@@ -43,7 +43,7 @@ impl ReadView<'_> {
         Ok(queries::sessions(&live, login, since_ms)?)
     }
 
-    /// Returns the owners of a package of any format. There are none if it does not exist. Ignores reading limits.
+    /// Returns the owners of a package of any format. There are none if it does not exist. Ignores read permissions.
     pub fn owners(&self, id: &PackageId) -> Result<BTreeSet<Owner>, ReadError> {
         let owners = self.find(|state| {
             let folded = state.folded(&id.stream())?;

@@ -1,4 +1,4 @@
-//! Queries about lists of contents and reported findings. They include hidden packages.
+//! Queries about SBOMs and reported findings. They include hidden packages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Queries about the space in the store. They ignore reading limits, and those for all packages block for a moment.
+//! Queries about the space in the store. They ignore read permissions, and those for all packages block for a moment.
 
 use cratekeeper_domain::{Checksum, PackageId, UpstreamName};
 use cratekeeper_state::usage::queries;
@@ -37,10 +37,7 @@ impl ReadView<'_> {
         upstream: &UpstreamName,
         checksum: &Checksum,
     ) -> Result<bool, ReadError> {
-        let row = self.find(|state| {
-            Ok(queries::has_tarball(&state.live(), upstream, checksum)?.then_some(()))
-        })?;
-        Ok(row.is_some())
+        Ok(queries::has_tarball(&self.complete_state()?.live(), upstream, checksum)?)
     }
 
     pub fn store_usage(&self) -> Result<StoreUsage, ReadError> {

@@ -1,5 +1,7 @@
 //! The transitions: what tasks report, how that changes the state, and what they must do about it.
 
+use std::ops::Range;
+
 use tokio::time::Instant;
 
 use super::blob_storage::Comparison;
@@ -86,7 +88,7 @@ pub(crate) enum Effect {
     ContinueQuorumTime(u64),
     /// Informs the store whether it may accept files.
     RestrictStorage(StoreUse),
-    /// Deletes the file `CONFIRMED` at once, because the process may exit before it is saved again.
+    /// Deletes the file `CONFIRMED` immediately, because the process may exit before it is saved again.
     EraseConfirmation,
 }
 
@@ -136,7 +138,7 @@ impl ServingState {
                 effects.extend(self.note_claim(began, claim, signals));
             }
             Observation::QuorumRecord { began, record, has_passed } => {
-                effects.extend(self.note_quorum_record(began, record, has_passed));
+                effects.extend(self.note_quorum_record(began..now, record, has_passed));
             }
             Observation::Compared(comparison) => self.storage.note_comparison(comparison, now),
         }
@@ -246,14 +248,14 @@ impl ServingState {
 
     fn note_quorum_record(
         &mut self,
-        began: Instant,
+        read: Range<Instant>,
         record: Option<QuorumRecord>,
         has_passed: bool,
     ) -> Option<Effect> {
-        if self.contact.is_confirmed_since(began) {
+        if self.contact.is_confirmed_since(read.start) {
             return None;
         }
-        self.contact.record.note(record, began);
+        self.contact.record.note(record, read.start, read.end);
         let shows_quorum = has_passed || self.contact.record.shows_leader();
         if shows_quorum { self.note_partition(Partition::FromQuorum) } else { None }
     }

@@ -43,19 +43,19 @@ impl QuorumRecord {
 /// What a node has seen of the record since its last confirmation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct RecordWatch {
-    /// When the first and the last read began that have returned `record`.
+    /// Of the reads that have returned `record`: when the first has ended, and when the last began. A slow read must not count as watching.
     reads: Option<(Instant, Instant)>,
     record: Option<QuorumRecord>,
     changes: u32,
 }
 
 impl RecordWatch {
-    pub(super) fn note(&mut self, record: Option<QuorumRecord>, began: Instant) {
+    pub(super) fn note(&mut self, record: Option<QuorumRecord>, began: Instant, ended: Instant) {
         if self.reads.is_some() && record != self.record {
             self.changes = self.changes.saturating_add(1);
             self.reads = None;
         }
-        self.reads = Some((self.reads.map_or(began, |(first, _)| first), began));
+        self.reads = Some((self.reads.map_or(ended, |(first, _)| first), began));
         self.record = record;
     }
 
@@ -94,7 +94,7 @@ mod tests {
     fn one_late_write_does_not_show_a_living_leader() {
         let mut watch = RecordWatch::default();
         for (counter, shows_leader) in [(1, false), (2, false), (2, false), (3, true), (3, true)] {
-            watch.note(Some(record(counter)), Instant::now());
+            watch.note(Some(record(counter)), Instant::now(), Instant::now());
             assert_eq!(watch.shows_leader(), shows_leader, "{counter}");
         }
     }
@@ -105,19 +105,32 @@ mod tests {
         let after = |seconds| start + Duration::from_secs(seconds);
         assert!(!watch.is_recent(start));
 
-        watch.note(None, start);
+        watch.note(None, start, start);
         assert!(watch.is_recent(after(10)) && !watch.is_recent(after(11)));
         assert!(!watch.is_still());
 
-        watch.note(None, after(5));
+        watch.note(None, after(5), after(5));
         assert!(watch.is_recent(after(11)) && watch.is_still());
+    }
+
+    #[test]
+    fn the_duration_of_a_read_does_not_count_as_watching() {
+        let (mut watch, start) = (RecordWatch::default(), Instant::now());
+        let after = |seconds| start + Duration::from_secs(seconds);
+        watch.note(None, start, after(4));
+        watch.note(None, after(5), after(9));
+        assert!(!watch.is_still());
     }
 
     #[test]
     fn a_change_of_the_record_restarts_the_wait() {
         let (mut watch, start) = (RecordWatch::default(), Instant::now());
         for (seconds, counter, is_still) in [(0, 1, false), (5, 2, false), (10, 2, true)] {
-            watch.note(Some(record(counter)), start + Duration::from_secs(seconds));
+            watch.note(
+                Some(record(counter)),
+                start + Duration::from_secs(seconds),
+                start + Duration::from_secs(seconds),
+            );
             assert_eq!(watch.is_still(), is_still, "{seconds}");
         }
     }

@@ -74,6 +74,11 @@ impl ServingState {
         Readiness { ready, reason, checks }
     }
 
+    /// False if a [`WriteTrial`] is pointless, because this node's own checks fail.
+    pub(crate) fn expects_writes(&self, signals: &Signals, checkup: &Checkup) -> bool {
+        self.readiness_for_writes(signals, checkup, WriteTrial::default()).ready
+    }
+
     /// Whether writes through this node would succeed.
     pub(crate) fn readiness_for_writes(
         &self,

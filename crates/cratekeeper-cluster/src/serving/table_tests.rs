@@ -35,7 +35,7 @@ const CONTACT: [Dimension; 9] = [
         let reads: [&[u64]; 4] = [&[], &[11], &[0], &[6, 0]];
         for age in reads[value] {
             let began = ago(it, *age);
-            it.state.contact.record.note(None, began);
+            it.state.contact.record.note(None, began, began);
         }
     }),
     (3, |it, value| {
@@ -97,7 +97,7 @@ fn is_ready(it: &Model) -> bool {
 }
 
 fn is_ready_for_writes(it: &Model) -> bool {
-    it.state.readiness_for_writes(&it.signals, &it.checkup, WriteTrial::default()).ready
+    it.state.expects_writes(&it.signals, &it.checkup)
 }
 
 #[test]
@@ -111,6 +111,7 @@ fn no_combination_serves_what_may_be_stale() {
         let is_partitioned = state.partition(signals.now).is_some();
         let has_grace = state.contact.grace_period.and_then(|it| it.left(GRACE, signals.now));
         let has_grace = has_grace.is_some() && state.contact.record.is_recent(it.now());
+        let undelayed = Signals { delay_sign: None, ..*signals };
         let readiness = state.readiness(signals, &it.checkup);
 
         // Each rule is a condition, and what must follow from it.
@@ -121,6 +122,7 @@ fn no_combination_serves_what_may_be_stale() {
             (token == Admission::Serve && !is_recent, state.has_complete_data()),
             (administration == Admission::Serve, is_recent),
             (state.serves_at_once(true, signals), signals.has_lease && token == Admission::Serve),
+            (true, state.serves_at_once(true, signals) == state.serves_at_once(true, &undelayed)),
             (matches!(write, Admission::Reject(_)), signals.is_silent),
             (readiness.ready, !is_partitioned && state.has_complete_lists() && !signals.is_behind),
             (!readiness.ready, readiness.checks.iter().any(|check| !check.passed)),

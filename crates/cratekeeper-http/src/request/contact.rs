@@ -1,4 +1,4 @@
-//! Holds back or rejects requests as `Cluster::admit` says. A read that fails here lets its client try another node. A change is rejected here
+//! Holds back or rejects requests as `Cluster::admit` decides. A read that fails here lets its client try another node. A change is rejected here
 //! if no leader is expected, because some never reach the leader, and others store an upload first.
 
 use std::pin::pin;

@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use cratekeeper_base::with_causes;
-use cratekeeper_cluster::{Cluster, HistoryHead, StoreProblem};
+use cratekeeper_cluster::{HistoryHead, StoreProblem};
 use cratekeeper_store::{RecordStoreError, Store};
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
+use tokio::time::{Instant, sleep};
 
 /// Record with the question or the answer.
 const IN_USE: &str = "in-use";
@@ -14,7 +14,7 @@ const QUESTION: &str = "asked\n";
 const ANSWER: &str = "used by ";
 const UNUSED: &str = "unused\n";
 /// How often a leader looks for the question.
-const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const LOOK_INTERVAL: Duration = Duration::from_secs(5);
 /// Without an answer in this time, the cluster is gone.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(12);
 const ANSWER_INTERVAL: Duration = Duration::from_millis(250);
@@ -48,21 +48,8 @@ pub(super) async fn must_be_unused(store: &Store) -> Result<(), StoreProblem> {
     settled.map_err(unavailable)
 }
 
-/// Runs until it is aborted.
-pub(super) async fn keep_answering(cluster: Cluster, store: Store) {
-    let mut ticks = interval(LOOK_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        ticks.tick().await;
-        let here = cluster.history().ok().filter(|it| !it.history.is_empty());
-        if let Some(here) = here.filter(|_| cluster.is_leader()) {
-            answer(&store, &here).await;
-        }
-    }
-}
-
-/// Answers the question, if another node has asked.
-async fn answer(store: &Store, here: &HistoryHead) {
+/// Called regularly on the leader: answers the question, if another node has asked.
+pub(super) async fn answer(store: &Store, here: &HistoryHead) {
     let records = store.node_records();
     let question = records.get(IN_USE).await;
     if !question.is_ok_and(|found| found.is_some_and(|found| found.bytes == QUESTION)) {

@@ -5,8 +5,9 @@
 
 use anyhow::ensure;
 use cratekeeper_backup::Archive;
+use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{HistoryHead, Lineage, StoreOwner};
-use cratekeeper_store::{Store, StoreError};
+use cratekeeper_store::Store;
 
 use super::store::{owner_of, read, written};
 
@@ -83,22 +84,18 @@ pub(super) fn provisional_problem(
     ))
 }
 
-/// Called on the leader: replaces a provisional claim for its history or an earlier one. Returns the problem with any other provisional claim.
-pub(super) async fn complete_claim(
-    store: &Store,
-    lineage: &Lineage,
-    claim: &str,
-) -> Result<Option<String>, StoreError> {
+/// Returns whether this is a provisional claim for this history or an earlier one.
+pub(super) fn is_refill_for(claim: &str, here: &Lineage) -> bool {
     let holder = read(claim);
-    let Some(expected) = provisional_history(&holder) else {
-        return Ok(None);
-    };
+    let mut histories = here.ancestors.iter().chain([&here.head.history]);
+    provisional_history(&holder).is_some_and(|expected| histories.any(|it| it == expected))
+}
 
-    let (here, is_ancestor) = (&lineage.head, lineage.ancestors.iter().any(|it| it == expected));
-    if !is_ancestor && here.history != expected {
-        return Ok(provisional_problem(store, claim, here));
+/// Called on the leader: replaces such a claim, if the node has found one.
+pub(super) async fn complete_claim(store: &Store, here: &Lineage) {
+    if let Some(claim) = store.last_claim().filter(|it| is_refill_for(it, here))
+        && let Err(error) = store.reclaim(&claim, &written(&owner_of(&here.head))).await
+    {
+        tracing::warn!(error = with_causes(&error), "cannot update the file CLUSTER");
     }
-
-    store.reclaim(claim, &written(&owner_of(here))).await?;
-    Ok(None)
 }

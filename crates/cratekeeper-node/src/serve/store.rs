@@ -15,9 +15,9 @@ use cratekeeper_store::{
 use futures::future::BoxFuture;
 
 use super::in_use::must_be_unused;
-use super::refill_claim::{complete_claim, provisional_history, provisional_problem};
+use super::refill_claim::{is_refill_for, provisional_history, provisional_problem};
 
-/// Time limit for the check at a start. An unreachable store must not prevent the start.
+/// Time limit for the checks at a start, which an unreachable store must not prevent, and before deletions.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 
 const FOUNDED_BY: &str = "founded-by:";
@@ -130,7 +130,7 @@ impl StoreOwnership for TarballStore {
         let store = self.0.clone();
         Box::pin(async move {
             let claim = store.watch_claim().await.map_err(|error| with_causes(&error))?;
-            report_claim(&store, claim.as_deref(), &lineage, leads).await;
+            report_claim(&store, claim.as_deref(), &lineage, leads);
             Ok(match claim.as_deref().map(read) {
                 None => Claim::Missing,
                 Some(holder) if lineage.owns(&holder) => Claim::Own,
@@ -194,24 +194,22 @@ fn confirm_claim(
 }
 
 /// For a running node: returns why it must delete nothing in this store, if that may belong to another cluster.
-pub(super) async fn why_taken(store: &Store, here: &Lineage) -> Result<Option<String>, StoreError> {
-    let claim = store.claimed_by().await?;
+pub(super) async fn why_taken(
+    store: &Store,
+    here: &Lineage,
+) -> Result<Option<String>, StoreProblem> {
+    let claim = read_claim(store).await?;
     let claim = claim.as_deref();
     let problem = claim_problem(store, claim, here);
     Ok(problem.or_else(|| provisional_problem(store, claim?, &here.head)))
 }
 
-/// For a running node: tells the operator if the claim is not that of its registry. The leader first completes a provisional one.
-async fn report_claim(store: &Store, claim: Option<&str>, here: &Lineage, leads: bool) {
-    let mut taken = claim_problem(store, claim, here);
-    if leads && let Some(text) = claim {
-        match complete_claim(store, here, text).await {
-            Ok(problem) => taken = taken.or(problem),
-            Err(error) => {
-                tracing::warn!(error = with_causes(&error), "cannot update the file CLUSTER");
-            }
-        }
-    }
+/// For a running node: reports it if the claim is not that of its registry.
+fn report_claim(store: &Store, claim: Option<&str>, here: &Lineage, leads: bool) {
+    // A follower may lack the events that show whether the leader will complete a provisional claim.
+    let provisional = claim.filter(|it| leads && !is_refill_for(it, here));
+    let taken = claim_problem(store, claim, here)
+        .or_else(|| provisional_problem(store, provisional?, &here.head));
     if store.note(StoreProblemKind::Taken, taken.clone()) {
         match taken {
             Some(problem) => tracing::error!("{problem}"),

@@ -1,5 +1,5 @@
 //! Reports problems of the tarball store that do not keep a node from serving: it rejects some operations, or it lacks tarballs of published
-//! versions, because someone replaced it by an older copy.
+//! versions, because someone replaced it by an older copy. The leader also keeps the claim.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,7 +11,10 @@ use cratekeeper_cluster::{Cluster, HistoryHead};
 use cratekeeper_domain::words::counted;
 use cratekeeper_store::{Store, StoreProblemKind};
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
+
+use super::in_use;
+use super::refill_claim::complete_claim;
 
 /// Pause between two tests of a bucket's operations.
 const OPERATIONS_INTERVAL: Duration = Duration::from_secs(3600);
@@ -39,7 +42,27 @@ const CHECKED_AGAIN: u64 = 10_000;
 
 /// Runs until it is aborted.
 pub(super) async fn watch(cluster: Cluster, store: Store) {
-    tokio::join!(watch_operations(&cluster, &store), watch_tarballs(&cluster, &store));
+    tokio::join!(
+        keep_claim(&cluster, &store),
+        watch_operations(&cluster, &store),
+        watch_tarballs(&cluster, &store)
+    );
+}
+
+/// The leader answers a restore that wants the store, and completes the claim of a refill.
+async fn keep_claim(cluster: &Cluster, store: &Store) {
+    let mut ticks = interval(in_use::LOOK_INTERVAL);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        ticks.tick().await;
+        if cluster.is_leader()
+            && let Ok(here) = cluster.lineage()
+            && !here.head.history.is_empty()
+        {
+            in_use::answer(store, &here.head).await;
+            complete_claim(store, &here).await;
+        }
+    }
 }
 
 async fn watch_operations(cluster: &Cluster, store: &Store) {

@@ -12,7 +12,7 @@ use cratekeeper_services::tasks::{Task, keep_running};
 use cratekeeper_services::webhooks::keep_delivering;
 use metrics_exporter_prometheus::PrometheusHandle;
 
-use super::{advisory_watch, in_use, saving_events, store_watch, supervisor, sweep};
+use super::{advisory_watch, saving_events, store_watch, supervisor, sweep};
 use crate::config::Settings;
 
 const METRICS_UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
@@ -87,9 +87,6 @@ pub(super) fn start_background(app: &Arc<App>, metrics: &PrometheusHandle) -> Ve
         after_upgrade("sboms", app, sboms::keep_current),
         keep_running("supervisor", &app.cluster, supervisor::send_reports),
         keep_running("store", app, |it| store_watch::watch(it.cluster.clone(), it.store.clone())),
-        keep_running("in_use", app, |it| {
-            in_use::keep_answering(it.cluster.clone(), it.store.clone())
-        }),
         after_upgrade("mirrors", app, |app| async move { app.mirrors.maintain().await }),
         after_upgrade("downloads", app, async |it| it.downloads.keep_sharing(&it.cluster).await),
         after_upgrade("users", app, async |it| it.downloaded_by.keep_sharing(&it.cluster).await),

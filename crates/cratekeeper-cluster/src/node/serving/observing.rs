@@ -108,11 +108,20 @@ impl Node {
         }
     }
 
+    /// See `Cluster::serves_at_once`. No delay changes this answer, so the fast path avoids the lock of `Delays`, which Raft also takes.
+    pub(crate) fn serves_at_once(&self, has_token: bool) -> bool {
+        self.serving().serves_at_once(has_token, &self.signals_with(None))
+    }
+
     fn signals(&self) -> Signals {
+        // No request should wait for a node that has stopped.
+        self.signals_with(self.host.delays.cause().filter(|_| !self.stopping.is_cancelled()))
+    }
+
+    fn signals_with(&self, delay_sign: Option<Delay>) -> Signals {
         let lease = self.lease();
         Signals {
-            // No request should wait for a node that has stopped.
-            delay_sign: self.host.delays.cause().filter(|_| !self.stopping.is_cancelled()),
+            delay_sign,
             is_behind: lease.is_behind(),
             is_silent: lease.is_silent(),
             has_lease: lease.permits_reads(),

@@ -24,18 +24,18 @@ impl Node {
 
     /// See `Cluster::readiness_for_writes`. A leader that has lost its quorum does not notice immediately, and neither do its followers.
     pub(crate) async fn readiness_for_writes(self: &Arc<Node>) -> Readiness {
-        let with = |trial: WriteTrial| {
+        let with = |leader| {
+            let trial = WriteTrial { leader, uploads: self.options.tarball_store.upload_problem() };
             self.ask(|state, signals| state.readiness_for_writes(signals, &self.checkup(), trial))
         };
-        let uploads = || self.options.tarball_store.upload_problem();
-        if !with(WriteTrial::default()).ready {
-            return with(WriteTrial { leader: None, uploads: uploads() });
+        if !self.ask(|state, signals| state.expects_writes(signals, &self.checkup())) {
+            return with(leader_problem(None));
         }
 
         let confirming = self.read_index(Confirmation::Now, Instant::now() + CONFIRM_TIMEOUT);
         let (confirmed, status) = tokio::join!(confirming, self.status());
         let members = confirmed.ok().and(status.ok()).map(|it| it.members);
-        with(WriteTrial { leader: leader_problem(members.as_deref()), uploads: uploads() })
+        with(leader_problem(members.as_deref()))
     }
 
     pub(super) fn why_behind(&self) -> String {

@@ -15,18 +15,17 @@ const QUORUM_TIMEOUT: Duration = Duration::from_millis(1500);
 impl Node {
     /// See `Cluster::wait_current`.
     pub(crate) async fn wait_current(&self) -> Result<(), Reason> {
-        let mut has_read_index = false;
-        while let Admission::Wait(_) = self.admission(RequestKind::Read) {
-            has_read_index = self.lease().wait_readable().await;
-            if has_read_index || self.delay().is_none() {
-                break;
+        let (mut has_read_index, mut may_wait) = (false, true);
+        loop {
+            match self.admission(RequestKind::Read) {
+                Admission::Serve => return Ok(()),
+                // It admits this one request, even if the node gets no lease with it.
+                Admission::Wait(Reason::Behind) if has_read_index => return Ok(()),
+                Admission::Wait(_) if may_wait => {}
+                Admission::Wait(reason) | Admission::Reject(reason) => return Err(reason),
             }
-        }
-        match self.admission(RequestKind::Read) {
-            Admission::Serve => Ok(()),
-            // It admits this one request, even if the node gets no lease with it.
-            Admission::Wait(Reason::Behind) if has_read_index => Ok(()),
-            Admission::Wait(reason) | Admission::Reject(reason) => Err(reason),
+            has_read_index = self.lease().wait_readable().await;
+            may_wait = !has_read_index && self.delay().is_some();
         }
     }
 

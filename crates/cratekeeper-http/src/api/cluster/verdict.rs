@@ -62,7 +62,7 @@ pub async fn examine(app: &App) -> Result<(ClusterStatus, HealthReport), ReadErr
     Ok((status, verdict))
 }
 
-/// Says what happens to builds on a node without a quorum.
+/// Describes what happens to builds on a node without a quorum.
 pub fn about_builds(outlook: BuildOutlook) -> String {
     let sentence = match outlook {
         BuildOutlook::WorkFor(left) => {

@@ -14,9 +14,22 @@ const DUE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) async fn keep_reading(node: &Node, member: &JoinedNode) {
     loop {
-        if let Err(why) = read_once(node, member).await {
+        let was_leaderless = node.serving().contact.is_leaderless();
+        let losing_leader = async {
+            while was_leaderless || !node.serving().contact.is_leaderless() {
+                sleep(DUE_CHECK_INTERVAL).await;
+            }
+        };
+        let result = tokio::select! {
+            biased;
+            result = read_once(node, member) => result,
+            // A read that hangs must not delay the first one of the quorum record.
+            () = losing_leader => continue,
+        };
+        if let Err(why) = result {
             tracing::debug!(why, "cannot read the claim or the quorum record");
         }
+
         let ended = Instant::now();
         while ended.elapsed() < node.serving().claim_interval(member.leads()) {
             sleep(DUE_CHECK_INTERVAL).await;
@@ -33,11 +46,14 @@ async fn read_once(node: &Node, member: &JoinedNode) -> Result<(), String> {
 
     let (began, leads) = (Instant::now(), member.leads());
     let name = node.quorum_record_name().filter(|_| node.serving().contact.is_leaderless());
-    let (claim, record) = tokio::join!(
-        node.read_storage(|| node.options.tarball_store.review_claim(lineage.clone(), leads)),
-        async { Some(read_quorum_record(node, name.as_deref()?).await) },
-    );
-    node.observe(Observation::Claim { began, claim: claim.as_ref().ok().copied() });
+    let read_claim = async {
+        let review = || node.options.tarball_store.review_claim(lineage.clone(), leads);
+        let claim = node.read_storage(review).await;
+        node.observe(Observation::Claim { began, claim: claim.as_ref().ok().copied() });
+        claim
+    };
+    let read_record = async { Some(read_quorum_record(node, name.as_deref()?).await) };
+    let (claim, record) = tokio::join!(read_claim, read_record);
 
     if let (Claim::Own, Some(record)) = (claim?, record) {
         let (record, me) = (record?, member.identity.node);

@@ -137,7 +137,7 @@ impl Node {
         }
     }
 
-    /// Fails at once if blob storage is known to be away. A starting node is not ready before it has a result.
+    /// Fails immediately if blob storage is known to be away. A starting node is not ready before it has a result.
     async fn stored_record(&self, incarnation: &str) -> Result<Option<Bytes>, String> {
         let fault = self.serving().condition.faults.get(&Probe::Record).cloned();
         match fault {
