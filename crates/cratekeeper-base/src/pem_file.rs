@@ -21,7 +21,7 @@ pub enum PemError {
     TextBeforeBlock,
     #[error("it is encrypted. Remove its password, for example with `openssl pkey`")]
     Encrypted,
-    #[error("a certificate has a special form of OpenSSL. Convert it with `openssl x509`")]
+    #[error("a certificate is in a format that only OpenSSL reads. Convert it with `openssl x509`")]
     OtherForm,
     #[error("a block is incomplete or corrupt. Copy the file again")]
     Corrupt,

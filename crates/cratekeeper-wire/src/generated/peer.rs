@@ -1215,7 +1215,7 @@ pub struct SnapshotFile {
     pub name: ::prost::alloc::string::String,
     #[prost(uint64, tag = "2")]
     pub size: u64,
-    /// The only hash in snapshots of release 0.1.0.
+    /// The only hash in snapshots of release 0.1.0. Empty since release 0.8.0.
     #[prost(bytes = "bytes", tag = "3")]
     pub sha256: ::prost::bytes::Bytes,
     /// Compared instead of `sha256` if it is present, because it is many times faster on processors without instructions for SHA-256.
