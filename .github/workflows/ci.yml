@@ -28,7 +28,7 @@ jobs:
     timeout-minutes: 60
     container:
       # Only the rust-version of Cargo.toml denies lints.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --init
     env:
       # These keep the cache small.
@@ -56,7 +56,7 @@ jobs:
     timeout-minutes: 120
     container:
       # The weekly run shows what the newest Rust and cargo break.
-      image: rust:${{ github.event_name == 'schedule' && '1' || '1.95' }}-bookworm
+      image: rust:${{ github.event_name == 'schedule' && '1' || '1.100' }}-bookworm
       # The tests create networks and mount disks, and leave processes to reap.
       options: --privileged --init
     steps:

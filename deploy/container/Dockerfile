@@ -6,7 +6,7 @@
 # BINARY=compiled (the default) compiles the source tree in the build context. BINARY=prebuilt uses an existing program: the build context
 # is then a directory with `cratekeeper`, and the files of `scripts/write-licenses`.
 
-ARG RUST_IMAGE=rust:1.95-bookworm
+ARG RUST_IMAGE=rust:1.100-bookworm
 # The image contains libraries from here, so use the release of Debian on which the program was linked, such as that of RUST_IMAGE.
 ARG BASE_IMAGE=debian:bookworm-slim
 ARG BINARY=compiled
