@@ -38,7 +38,7 @@ mod tls_tests;
 mod trace;
 
 pub(crate) use client::PeerNetwork;
-pub(crate) use dial::{Dialer, MESSAGE_BYTES_MAX, NO_CHECKSUM};
+pub(crate) use dial::{Dialer, HelloError, MESSAGE_BYTES_MAX};
 pub(crate) use host::{
     Answer, CallError, Change, Confirmation, JoinAnswer, MemberState, NoQuorum, PeerHost,
     PeerRequests, ReadIndex,

@@ -38,8 +38,6 @@ use crate::certificates::CertificateFacts;
 use crate::raft_types::TypeConfig;
 use cratekeeper_base::with_causes;
 
-/// The error of [`Dialer::hello`] for a peer that runs, but whose answer cannot be used.
-pub(crate) const NO_CHECKSUM: &str = "its answer has no valid checksum, as in release 0.1.0";
 /// Larger than any message. The largest is an append request with a single entry.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 16 * 1024 * 1024;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -158,17 +156,14 @@ impl Dialer {
         Ok(AdmissionClient::new(self.channel(address, Purpose::Admission)?))
     }
 
-    /// Asks the node at `address` who it is and whether it belongs to a cluster. The error describes what failed.
+    /// Asks the node at `address` who it is and whether it belongs to a cluster.
     pub(crate) async fn hello(
         &self,
         address: &str,
         hello: pb::HelloRequest,
         deadline: Instant,
-    ) -> Result<pb::HelloReply, String> {
-        let mut client = self.admission(address).map_err(|status| describe(&status))?;
-        within(deadline, client.hello(Request::new(hello))).await.map_err(|status| {
-            if status.code() == Code::DataLoss { NO_CHECKSUM.to_owned() } else { describe(&status) }
-        })
+    ) -> Result<pb::HelloReply, HelloError> {
+        Ok(within(deadline, self.admission(address)?.hello(Request::new(hello))).await?)
     }
 
     pub(crate) async fn join(
@@ -319,6 +314,24 @@ pub(super) fn describe(status: &Status) -> String {
     match std::error::Error::source(status).and_then(std::error::Error::source) {
         Some(cause) => format!("{}: {}", status.message(), with_causes(cause)),
         None => format!("{}: {}", status.code(), status.message()),
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum HelloError {
+    /// The peer runs, but its answer cannot be used.
+    #[error("its answer has no valid checksum, as in release 0.1.0")]
+    NoChecksum,
+    #[error("{0}")]
+    NoAnswer(String),
+}
+
+impl From<Status> for HelloError {
+    fn from(status: Status) -> HelloError {
+        match status.code() {
+            Code::DataLoss => HelloError::NoChecksum,
+            _ => HelloError::NoAnswer(describe(&status)),
+        }
     }
 }
 

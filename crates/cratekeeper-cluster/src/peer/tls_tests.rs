@@ -168,7 +168,7 @@ async fn hello(dialer: &Dialer, server: &Served) -> Result<String, String> {
     let hello = pb::HelloRequest { name: String::new(), address: format!("{CLIENT}:8081") };
     let deadline = Instant::now() + Duration::from_secs(10);
     let reply = dialer.hello(&server.address, hello, deadline).await;
-    reply.map(|reply| reply.incarnation)
+    reply.map(|reply| reply.incarnation).map_err(|why| why.to_string())
 }
 
 fn with(change: impl FnOnce(&mut Leaf), host: &'static str) -> Leaf {

@@ -74,7 +74,7 @@ impl Node {
         deadline: Instant,
     ) -> Result<(), MembershipError> {
         let answer = self.dialer.hello(address, self.options.hello(), deadline);
-        let there = answer.await.map_err(|why| unreachable(address, &why))?;
+        let there = answer.await.map_err(|why| unreachable(address, &why.to_string()))?;
         let command = if there.vacant {
             InstallationCommand::AdmitNode { incarnation: there.incarnation }
         } else {

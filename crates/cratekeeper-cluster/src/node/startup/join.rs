@@ -133,7 +133,7 @@ impl Node {
             .await
         {
             Ok(there) => there,
-            Err(why) => return Ok(Asking::Later(why)),
+            Err(why) => return Ok(Asking::Later(why.to_string())),
         };
         if let Some(why) = too_old_to_join(&there) {
             return Ok(Asking::Later(why));

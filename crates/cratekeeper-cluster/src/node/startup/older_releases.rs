@@ -16,7 +16,7 @@ use crate::api::Start;
 use crate::identity::Identity;
 use crate::node::Node;
 use crate::node::startup::lookup::HELLO_TIMEOUT;
-use crate::peer::NO_CHECKSUM;
+use crate::peer::HelloError;
 use crate::raft_types::RaftRows;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
@@ -33,6 +33,49 @@ enum Answer {
     Unclear(String),
     /// No node of this cluster answers.
     Silent,
+}
+
+/// What a node has found out about its peers.
+struct Survey<'a> {
+    /// By address.
+    answers: BTreeMap<&'a str, Answer>,
+    /// Number of the stored voters, and the addresses of those that are not this node.
+    voters: usize,
+    other_voters: Vec<&'a str>,
+    /// The node has joined, and its log is still empty.
+    is_new: bool,
+}
+
+impl Survey<'_> {
+    /// Returns a message for the operator if the node must wait, although no peer has a supported level.
+    fn obstacle(&self) -> Option<String> {
+        let (mut older, mut unclear) = (Vec::new(), Vec::new());
+        for (address, answer) in &self.answers {
+            match answer {
+                Answer::Older(release) => older.push(format!("{address} runs release {release}")),
+                Answer::Unclear(why) => unclear.push(format!("{address}: {why}")),
+                Answer::Supported | Answer::Upgraded { .. } | Answer::Silent => {}
+            }
+        }
+        if !older.is_empty() {
+            return Some(must_stop_all_nodes(&older.join(", ")));
+        }
+        if !unclear.is_empty() {
+            return Some(format!("cannot ask for the feature level at {}", unclear.join("; ")));
+        }
+
+        let mut silent = self.other_voters.clone();
+        silent.retain(|it| !matches!(self.answers.get(it), Some(Answer::Upgraded { .. })));
+        if !silent.is_empty() && self.voters <= 2 * silent.len() {
+            return Some(waits_for(&silent));
+        }
+
+        // A new node knows no voters, so it needs the answer of a running member. It would get a vote, and could become the leader.
+        let is_member = |it: &Answer| matches!(it, Answer::Upgraded { has_history: true });
+        let is_unanswered = !self.answers.is_empty() && !self.answers.values().any(is_member);
+        (self.is_new && is_unanswered)
+            .then(|| waits_for(&Vec::from_iter(self.answers.keys().copied())))
+    }
 }
 
 impl Node {
@@ -58,45 +101,27 @@ impl Node {
         let mut addresses = self.configured_peers();
         addresses.extend(others().map(|(_, at)| at.address.clone()));
         let ask = |address| async move { (address, self.ask_release(identity, address).await) };
-        let mut answers: FuturesUnordered<_> =
+        let mut asking: FuturesUnordered<_> =
             addresses.iter().map(String::as_str).map(ask).collect();
-
-        let (mut older, mut unclear) = (BTreeSet::new(), BTreeSet::new());
-        let mut upgraded = BTreeMap::new();
-        while let Some((address, answer)) = answers.next().await {
-            match answer {
-                Answer::Supported => return Ok(None),
-                Answer::Upgraded { has_history } => _ = upgraded.insert(address, has_history),
-                Answer::Older(release) => {
-                    _ = older.insert(format!("{address} runs release {release}"))
-                }
-                Answer::Unclear(why) => _ = unclear.insert(format!("{address}: {why}")),
-                Answer::Silent => {}
+        let mut answers = BTreeMap::new();
+        while let Some((address, answer)) = asking.next().await {
+            if matches!(answer, Answer::Supported) {
+                return Ok(None);
             }
-        }
-        if !older.is_empty() {
-            return Ok(Some(must_stop_all_nodes(&Vec::from_iter(older).join(", "))));
-        }
-        if !unclear.is_empty() {
-            let reasons = Vec::from_iter(unclear).join("; ");
-            return Ok(Some(format!("cannot ask for the feature level at {reasons}")));
+            answers.insert(address, answer);
         }
 
         let voters: BTreeSet<u64> = members.voter_ids().collect();
-        let silent: Vec<&str> = others()
-            .filter(|(node, _)| voters.contains(node))
-            .map(|(_, at)| at.address.as_str())
-            .filter(|address| !upgraded.contains_key(address))
-            .collect();
-        if !silent.is_empty() && voters.len() <= 2 * silent.len() {
-            return Ok(Some(waits_for(&silent)));
-        }
-
-        // A node that has just joined knows no voters, so it needs the answer of a running member. It would get a vote, and could become the leader.
-        let is_new = self.log.lock().as_ref().is_some_and(|log| log.last().is_none());
-        let is_unanswered = is_new && !upgraded.values().any(|it| *it) && !addresses.is_empty();
-        Ok((is_unanswered && identity.node != 1)
-            .then(|| waits_for(&Vec::from_iter(addresses.iter().map(String::as_str)))))
+        let other_voters = others().filter(|(node, _)| voters.contains(node));
+        let has_empty_log = self.log.lock().as_ref().is_some_and(|log| log.last().is_none());
+        let survey = Survey {
+            answers,
+            voters: voters.len(),
+            other_voters: other_voters.map(|(_, at)| at.address.as_str()).collect(),
+            // The founder has joined no one.
+            is_new: has_empty_log && identity.node != 1,
+        };
+        Ok(survey.obstacle())
     }
 
     fn configured_peers(&self) -> BTreeSet<String> {
@@ -110,10 +135,10 @@ impl Node {
         let deadline = Instant::now() + HELLO_TIMEOUT;
         let there = match self.dialer.hello(address, self.options.hello(), deadline).await {
             Ok(there) => there,
-            Err(why) if why == NO_CHECKSUM => {
+            Err(HelloError::NoChecksum) => {
                 return Answer::Older("0.1.0, unless its answer was corrupted".to_owned());
             }
-            Err(_) => return Answer::Silent,
+            Err(HelloError::NoAnswer(_)) => return Answer::Silent,
         };
         if there.cluster.as_ref().is_some_and(|cluster| *cluster != identity.cluster) {
             return Answer::Silent;
@@ -152,4 +177,34 @@ fn waits_for(silent: &[&str]) -> String {
         "release {RELEASE} does not answer at {}. If an older release runs there, stop all nodes, and start them with this one",
         silent.join(", ")
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const WAITING: Answer = Answer::Upgraded { has_history: false };
+    const RUNNING: Answer = Answer::Upgraded { has_history: true };
+
+    /// The first of three voters, or a new node that has their addresses in its configuration.
+    fn waits(is_new: bool, [second, third]: [Answer; 2]) -> bool {
+        let answers = BTreeMap::from([("second", second), ("third", third)]);
+        let (voters, other_voters) =
+            if is_new { (0, Vec::new()) } else { (3, vec!["second", "third"]) };
+        Survey { answers, voters, other_voters, is_new }.obstacle().is_some()
+    }
+
+    #[test]
+    fn a_voter_starts_with_an_upgraded_quorum_and_no_older_node() {
+        assert!(!waits(false, [WAITING, Answer::Silent]));
+        assert!(waits(false, [Answer::Silent, Answer::Silent]));
+        assert!(waits(false, [RUNNING, Answer::Older("0.5.0".to_owned())]));
+        assert!(waits(false, [RUNNING, Answer::Unclear("it is starting".to_owned())]));
+    }
+
+    #[test]
+    fn two_new_nodes_do_not_release_each_other() {
+        assert!(waits(true, [WAITING, Answer::Silent]));
+        assert!(!waits(true, [RUNNING, Answer::Silent]));
+    }
 }
