@@ -22,7 +22,7 @@ use crate::node::{JoinedNode, Node};
 use crate::raft::promised;
 use crate::raft_types::index_of;
 use crate::serving::{Observation, Probe};
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{spawn_blocking, with_causes};
 
 /// In the data directory: how often a node was started with it.
 const FILE_NAME: &str = "STARTS";
@@ -115,7 +115,7 @@ impl Node {
             ..start
         };
         // First here: a crash in between must not make this directory look like an older copy.
-        self.write_starts(counted.starts)?;
+        self.write_starts(counted.starts).await?;
         recorder.is_checked = true;
         // The directory has passed and must not be compared again: the write may arrive although its reply is lost. If it does not,
         // `keep_recording` repeats it.
@@ -135,9 +135,12 @@ impl Node {
         self.wants_write_test.store(true, Ordering::Release);
     }
 
-    fn write_starts(&self, starts: u64) -> Result<(), Problem> {
+    /// On another thread, because a disk that hangs would otherwise stop all observations of blob storage.
+    async fn write_starts(&self, starts: u64) -> Result<(), Problem> {
         let path = self.options.data_dir.join(FILE_NAME);
-        let written = write_durably(&path, format!("{starts}\n").as_bytes());
+        let writing =
+            spawn_blocking(move || write_durably(&path, format!("{starts}\n").as_bytes()));
+        let written = writing.await.unwrap_or_else(|error| Err(io::Error::other(error)));
         written.map_err(|error| Problem::Unusable(with_causes(&error)))
     }
 
@@ -213,7 +216,7 @@ impl Node {
                 ..mine
             },
             RecordAction::Holds => mine,
-            RecordAction::TakesBack => self.take_back(mine, &recorded, recorder)?,
+            RecordAction::TakesBack => self.take_back(mine, &recorded, recorder).await?,
             RecordAction::Yields => {
                 let why = in_use(&self.options.data_dir, &mine, &recorded);
                 return Err(Problem::OlderCopy(why));
@@ -247,7 +250,7 @@ impl Node {
     }
 
     /// Continues although a copy of the directory was started later. The copy stops when it sees the new record.
-    fn take_back(
+    async fn take_back(
         &self,
         mine: Progress,
         copy: &Progress,
@@ -259,6 +262,7 @@ impl Node {
         let starts = copy.starts + 1;
         // If the volume was moved to another machine, it can no longer be written here.
         self.write_starts(starts)
+            .await
             .map_err(|_| Problem::OlderCopy(in_use(&self.options.data_dir, &mine, copy)))?;
         recorder.disowned = copy.starts;
         Ok(Progress { starts, disowned: copy.starts, ..mine })
