@@ -120,6 +120,8 @@ async fn objects_are_repaired_and_only_replaced_ones_are_collected() {
         registry.sweep_after(days * DAY_SECONDS).await;
     }
     assert_eq!(registry.objects().len(), 1);
+    let deleted = registry.cluster.nodes[0].metric("cratekeeper_image_deleted_objects_total");
+    assert_eq!(deleted.await, Some(1.0));
     upstream.fail(UpstreamFault::Down);
     assert_gets(&registry.admin, 2).await;
 }
