@@ -11,7 +11,7 @@ use cratekeeper_domain::{
     Account, Format, Grant, GrantSource, Pattern, Scope, Session, SessionId, TeamName, Token,
     TokenId, TokenText, TokenUses,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 pub(crate) use role::role_in_words;
 use session_list::{may_have_sessions, session_list};
 pub use token_form::EXPIRY_DAYS;
@@ -115,7 +115,7 @@ impl AccountPage<'_> {
         frame.document("Your account", &content)
     }
 
-    fn head(&self) -> Markup {
+    fn head(&self) -> Html {
         let Account { login, name, .. } = self.account;
         html! {
             div.me {
@@ -138,7 +138,7 @@ impl AccountPage<'_> {
     }
 
     /// One click creates a token for all clients. cargo sends people here for it.
-    fn token_for_computer(&self) -> Markup {
+    fn token_for_computer(&self) -> Html {
         html! {
             div.token {
                 (self.setup.token_button())
@@ -200,7 +200,7 @@ fn new_token_notice(
     text: &TokenText,
     format: Option<Format>,
     frame: &Frame<'_>,
-) -> Markup {
+) -> Html {
     let variable = frame.registry.to_uppercase().replace('-', "_");
     html! {
         section.notice.good.new-token {

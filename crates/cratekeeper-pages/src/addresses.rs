@@ -7,7 +7,7 @@ pub(crate) use cratekeeper_domain::page_address::{
     encode, encode_value, package_page, version_page,
 };
 use cratekeeper_domain::{CrateName, Format, PackageId, TeamName, UpstreamCrateId, Version};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::repository_files::RepositoryFiles;
 use crate::words::with_commas;
@@ -118,22 +118,22 @@ impl VersionUrl {
 }
 
 /// Links to the page of an account.
-pub(crate) fn account(login: &str) -> Markup {
+pub(crate) fn account(login: &str) -> Html {
     html! { a href={ "/users/" (login) } { (login) } }
 }
 
 /// Links to the page of a team.
-pub(crate) fn team(name: &TeamName) -> Markup {
+pub(crate) fn team(name: &TeamName) -> Html {
     html! { a href={ "/teams/" (name) } { (name) } }
 }
 
 /// Links to the pages of several teams.
-pub(crate) fn teams(names: &[&TeamName]) -> Markup {
+pub(crate) fn teams(names: &[&TeamName]) -> Html {
     with_commas(names.iter().map(|name| team(name)))
 }
 
 /// Links to the page of a package. Names of crates need no explanation.
-pub(crate) fn package(id: &PackageId) -> Markup {
+pub(crate) fn package(id: &PackageId) -> Html {
     match id.format() {
         Format::Crate => html! { a href={ "/crates/" (id) } { (id) } },
         format => html! {
@@ -165,7 +165,7 @@ pub(crate) fn package_settings(id: &PackageId) -> String {
 }
 
 /// Links to the page of a mirrored crate.
-pub(crate) fn mirrored(krate: &UpstreamCrateId) -> Markup {
+pub(crate) fn mirrored(krate: &UpstreamCrateId) -> Html {
     html! { a href={ "/upstream/" (krate) } { (krate.lower_name()) } }
 }
 

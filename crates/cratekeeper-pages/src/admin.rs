@@ -23,7 +23,7 @@ pub use invitation::NewInvitation;
 pub(crate) use invitation::invitation_form;
 pub use limits::LimitsPage;
 pub(crate) use limits::readers_field;
-use maud::{Markup, html};
+use maud::{Html, html};
 pub use rights::PackageOwnership;
 pub use trusts::TrustsPage;
 pub use webhooks::{WebhookRow, WebhooksPage};
@@ -44,7 +44,7 @@ impl AccessTab {
     ];
 
     /// Returns links to all of these pages. This one is marked.
-    fn render(self) -> Markup {
+    fn render(self) -> Html {
         html! {
             nav.tabs aria-label="Access" {
                 @for (tab, name, address) in AccessTab::ALL {

@@ -11,7 +11,7 @@ use cratekeeper_api::ReleaseVerdict;
 use cratekeeper_domain::PackageId;
 pub use filter::ProblemFilter;
 pub use gaps::Gaps;
-use maud::{Markup, html};
+use maud::{Html, html};
 pub use overview::{ProblemRow, ProblemsPage};
 pub use release::AuditPage;
 
@@ -24,12 +24,12 @@ const CELL_BYTES_MAX: usize = 300;
 const GAPS_SHOWN_MAX: usize = 12;
 
 /// Shows a text of strangers. Its direction does not affect what follows it.
-fn foreign(text: &str) -> Markup {
+fn foreign(text: &str) -> Html {
     html! { bdi { (cut(text, CELL_BYTES_MAX)) } }
 }
 
 /// Shows the verdict of a release. All pages use this, so that they have the same words and colors.
-pub(crate) fn verdict_badge(id: &PackageId, release: &str, verdict: ReleaseVerdict) -> Markup {
+pub(crate) fn verdict_badge(id: &PackageId, release: &str, verdict: ReleaseVerdict) -> Html {
     let words = match verdict {
         ReleaseVerdict::Malware | ReleaseVerdict::Vulnerable => verdict.as_str(),
         ReleaseVerdict::Unchecked => "not completely checked",
@@ -39,13 +39,13 @@ pub(crate) fn verdict_badge(id: &PackageId, release: &str, verdict: ReleaseVerdi
     html! { span.badge data-verdict=(verdict.as_str()) data-release={ (id) " " (release) } { (words) } }
 }
 
-fn severity_badge(severity: &str) -> Markup {
+fn severity_badge(severity: &str) -> Html {
     let is_worst = matches!(severity, "malware" | "critical");
     html! { span.badge.worst[is_worst].bad[matches!(severity, "high" | "unrated")].warn[severity == "moderate"] { (severity) } }
 }
 
 /// Empty without gaps.
-fn gaps_card(gaps: &[&String], dismissal: Option<&str>) -> Markup {
+fn gaps_card(gaps: &[&String], dismissal: Option<&str>) -> Html {
     html! {
         @if !gaps.is_empty() {
             section.card.unchecked {

@@ -1,7 +1,7 @@
 //! `/crates/{name}/badge.svg`: a small picture for readmes, with the current version of a package.
 
 use cratekeeper_domain::{Format, PackageId};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::Frame;
 use crate::setup::copyable;
@@ -87,7 +87,7 @@ fn badge_in_markdown(frame: &Frame<'_>, id: &PackageId) -> String {
 }
 
 /// Lets owners copy the badge. `is_public` is false if reading the package needs a sign-in.
-pub(crate) fn badge_to_copy(frame: &Frame<'_>, id: &PackageId, is_public: bool) -> Markup {
+pub(crate) fn badge_to_copy(frame: &Frame<'_>, id: &PackageId, is_public: bool) -> Html {
     html! {
         p { "Copy this into a readme. The badge always shows the current version." }
         (copyable("Markdown", &badge_in_markdown(frame, id)))

@@ -1,10 +1,10 @@
 //! Changes without fear: what cannot be undone asks first. After all other changes, the next page says what happened, and offers to undo it.
 
 use cratekeeper_domain::limits::REASON_CHARS_MAX;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Says what has just changed. `undo` is the content of a form for the opposite.
-pub(crate) fn notice(message: &Markup, undo: Option<&Markup>) -> Markup {
+pub(crate) fn notice(message: &Html, undo: Option<&Html>) -> Html {
     html! {
         // With the focus, it is in view.
         div.notice.good.done role="status" tabindex="-1" autofocus {
@@ -16,7 +16,7 @@ pub(crate) fn notice(message: &Markup, undo: Option<&Markup>) -> Markup {
 
 /// An action that cannot be undone. The first click only shows its consequence, and `button`, which does it. `object` completes the name of the
 /// action for screen readers.
-pub(crate) fn ask_first(action: &str, object: &str, consequence: &str, button: &Markup) -> Markup {
+pub(crate) fn ask_first(action: &str, object: &str, consequence: &str, button: &Html) -> Html {
     html! {
         details.ask {
             summary { (action) span.hidden { " " (object) } }
@@ -27,12 +27,7 @@ pub(crate) fn ask_first(action: &str, object: &str, consequence: &str, button: &
 }
 
 /// The form with which administrators remove a version permanently. It is sent to `address`, the page of the version. A snapshot can be deployed again.
-pub(crate) fn removal_form(
-    address: &str,
-    version: &str,
-    is_snapshot: bool,
-    is_kept: bool,
-) -> Markup {
+pub(crate) fn removal_form(address: &str, version: &str, is_snapshot: bool, is_kept: bool) -> Html {
     let form = html! {
         @if is_kept { p { strong { "An owner keeps this version, so it is probably still needed." } } }
         form.stack method="post" action=(address) {

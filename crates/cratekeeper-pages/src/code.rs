@@ -10,11 +10,12 @@ use cratekeeper_domain::{
     FileContent, FolderEntry, PackageEntry, decode_unless_binary, format_size, is_hidden,
 };
 pub use downloads::FileRow;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use syntax::Syntax;
 
 use crate::colors;
 use crate::file_content::{extension, image_type};
+use crate::html_size::HtmlSize;
 use crate::package::{PackageHead, PackageTab};
 use crate::readme::is_markdown;
 use crate::words::sentence;
@@ -66,11 +67,11 @@ impl CodePage<'_> {
         frame.document(&title, &html! { (self.head.render(frame, PackageTab::Files)) (body) })
     }
 
-    fn contents(&self) -> Markup {
+    fn contents(&self) -> Html {
         let (facts, content) = match &self.entry {
-            Ok(PackageEntry::Folder { files, .. }) => (Markup::default(), self.folder(files)),
+            Ok(PackageEntry::Folder { files, .. }) => (Html::default(), self.folder(files)),
             Ok(PackageEntry::File { bytes, content }) => self.file(*bytes, content),
-            Err(why) => (Markup::default(), html! { p { (sentence(why)) } }),
+            Err(why) => (Html::default(), html! { p { (sentence(why)) } }),
         };
         html! {
             div.card.browser {
@@ -81,7 +82,7 @@ impl CodePage<'_> {
     }
 
     /// Links to the folders around the entry.
-    fn breadcrumb(&self, archive: &str) -> Markup {
+    fn breadcrumb(&self, archive: &str) -> Html {
         let slashes = self.path.match_indices('/');
         let folders: Vec<&str> = slashes.map(|(end, _)| &self.path[..end]).collect();
         let skipped = folders.len().saturating_sub(FOLDERS_LINKED_MAX);
@@ -109,25 +110,27 @@ impl CodePage<'_> {
         }
     }
 
-    fn markdown(&self, path: &str, bytes: &[u8]) -> Markup {
+    fn markdown(&self, path: &str, bytes: &[u8]) -> Html {
         match Readme::new(Some(&self.url), path, bytes) {
-            Readme::Html(html) => html! { article.readme { (PreEscaped(&*html)) } },
-            Readme::Missing | Readme::Later => Markup::default(),
+            Readme::Html(html) => {
+                html! { article.readme { (Html::from_already_escaped(html.to_string())) } }
+            }
+            Readme::Missing | Readme::Later => Html::default(),
         }
     }
 
     /// The readme at the top is left out, because the overview shows it.
-    fn folder_readme(&self) -> Markup {
+    fn folder_readme(&self) -> Html {
         let readme = match &self.entry {
             Ok(PackageEntry::Folder { readme, .. }) if !self.path.is_empty() => readme.as_ref(),
             _ => None,
         };
         let shown = readme.map(|(name, bytes)| self.markdown(&self.path_of(name), bytes));
-        let small = shown.filter(|it| (1..=FOLDER_README_BYTES_MAX).contains(&it.0.len()));
+        let small = shown.filter(|it| (1..=FOLDER_README_BYTES_MAX).contains(&it.bytes()));
         html! { @if let Some(readme) = small { div.card.browser { (readme) } } }
     }
 
-    fn folder(&self, files: &[FolderEntry]) -> Markup {
+    fn folder(&self, files: &[FolderEntry]) -> Html {
         html! {
             @if files.is_empty() { p { "This archive contains no files." } }
             @else {
@@ -147,7 +150,7 @@ impl CodePage<'_> {
     }
 
     /// Returns what stands next to the path of a file, and its content.
-    fn file(&self, bytes: u64, content: &FileContent) -> (Markup, Markup) {
+    fn file(&self, bytes: u64, content: &FileContent) -> (Html, Html) {
         let (name, url) = (file_name(self.path), self.url.file(self.path));
         let only_size = html! { p { (format_size(bytes)) } };
         let text = match content {
@@ -178,7 +181,7 @@ impl CodePage<'_> {
         (facts, self.text(&text))
     }
 
-    fn text(&self, text: &str) -> Markup {
+    fn text(&self, text: &str) -> Html {
         if is_markdown(self.path) && text.len() <= CONVERTED_BYTES_MAX {
             return self.markdown(self.path, text.as_bytes());
         }
@@ -195,9 +198,9 @@ impl CodePage<'_> {
 }
 
 /// Returns each line with an ID such as `L12`, so that links can lead to it.
-fn lines(path: &str, text: &str) -> Markup {
+fn lines(path: &str, text: &str) -> Html {
     let text = text.strip_suffix('\n').unwrap_or(text);
-    let language = Some(extension(path)).filter(|_| text.len() <= COLORED_BYTES_MAX);
+    let language = (text.len() <= COLORED_BYTES_MAX).then(|| extension(path));
     let pieces: Box<dyn Iterator<Item = (Option<&'static str>, &str)>> =
         if language.as_deref() == Some("rs") {
             Box::new(colors::pieces(text))
@@ -220,7 +223,7 @@ fn lines(path: &str, text: &str) -> Markup {
         }
     }
     html.push_str("</span>");
-    PreEscaped(html)
+    Html::from_already_escaped(html)
 }
 
 fn file_name(path: &str) -> &str {

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use cratekeeper_domain::is_hidden;
-use maud::{Markup, PreEscaped, Render};
+use maud::{Html, ToHtml};
 use ra_ap_rustc_lexer::{FrontmatterAllowed, LiteralKind, TokenKind, tokenize};
 
 /// All classes, so that readmes may have them.
@@ -18,19 +18,19 @@ const KEYWORDS: [&str; 38] = [
 ];
 
 /// Returns the code with colors.
-pub(crate) fn color(code: &str) -> Markup {
+pub(crate) fn color(code: &str) -> Html {
     let mut html = String::with_capacity(2 * code.len());
     for (class, text) in pieces(code) {
         push(&mut html, class, text);
     }
-    PreEscaped(html)
+    Html::from_already_escaped(html)
 }
 
 /// Returns code in another language, without colors.
-pub(crate) fn plain(code: &str) -> Markup {
+pub(crate) fn plain(code: &str) -> Html {
     let mut html = String::with_capacity(code.len() + code.len() / 8);
     push(&mut html, None, code);
-    PreEscaped(html)
+    Html::from_already_escaped(html)
 }
 
 /// Splits code into pieces. Each has at most one class.
@@ -61,11 +61,11 @@ pub(crate) fn push(html: &mut String, class: Option<&str>, text: &str) {
 fn push_visible(html: &mut String, text: &str) {
     let mut rest = text;
     while let Some((start, letter)) = rest.char_indices().find(|(_, letter)| is_hidden(*letter)) {
-        rest[..start].render_to(html);
+        html.push_str(&rest[..start].to_html().into_string());
         let _ = write!(html, "<span class=\"c-hidden\">U+{:04X}</span>", u32::from(letter));
         rest = &rest[start + letter.len_utf8()..];
     }
-    rest.render_to(html);
+    html.push_str(&rest.to_html().into_string());
 }
 
 /// Guesses whether a code block without a language is Rust. Many contain commands, the output of a program, or a tree of files.

@@ -11,9 +11,10 @@ use address::DiffAddress;
 pub use archives::ComparedArchives;
 use cratekeeper_domain::{ChangedFile, Format, UpstreamCrateId};
 pub use facts::ComparedVersion;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::addresses::{changes_page, package_page};
+use crate::html_size::HtmlSize;
 use crate::package::{PackageHead, PackageTab};
 use crate::public_package::comparison_head;
 use crate::words::sentence;
@@ -75,7 +76,7 @@ impl DiffHead {
         }
     }
 
-    fn render(&self, frame: &Frame<'_>) -> Markup {
+    fn render(&self, frame: &Frame<'_>) -> Html {
         match self {
             DiffHead::Package(head) => head.render(frame, PackageTab::Changes),
             DiffHead::Mirrored { krate, name, versions } => {
@@ -129,7 +130,7 @@ impl DiffPage<'_> {
                     (self.introduction())
                     @if *skipped == 0 { (self.summary(versions, *news, files.unwrap_or_default(), frame)) }
                 };
-                let left = CONTENT_BYTES_MAX.saturating_sub(head.0.len() + top.0.len());
+                let left = CONTENT_BYTES_MAX.saturating_sub(head.bytes() + top.bytes());
                 html! { (top) (files::card(&here, *files, *skipped, left)) }
             }
             DiffContent::File { file, code } => {
@@ -163,7 +164,7 @@ impl DiffPage<'_> {
         place(&self.from) < place(&self.to)
     }
 
-    fn introduction(&self) -> Markup {
+    fn introduction(&self) -> Html {
         let (from, to) = (&self.from, &self.to);
         html! {
             div.comparing { h2 { "Changes from " (from) " to " (to) } (self.form()) }
@@ -183,12 +184,12 @@ impl DiffPage<'_> {
         news: Option<&News>,
         files: &[ChangedFile],
         frame: &Frame<'_>,
-    ) -> Markup {
+    ) -> Html {
         let here = self.address();
         let url = versions[1].code.as_ref();
         let changelog = html! { @if !self.is_backward() { (changelog::card(news, files, url)) } };
         let needs = facts::needs(versions, self.head.format(), &here, frame);
-        let is_long = changelog.0.len() > SHORT_CHANGELOG_BYTES_MAX;
+        let is_long = changelog.bytes() > SHORT_CHANGELOG_BYTES_MAX;
         html! {
             div.split.compared {
                 div.pile { (changelog) @if !is_long { (needs) } }
@@ -198,7 +199,7 @@ impl DiffPage<'_> {
     }
 
     /// Lets the visitor choose both versions.
-    fn form(&self) -> Markup {
+    fn form(&self) -> Html {
         let choice = |key: &str, label: &str, chosen: &str| {
             html! {
                 label {
@@ -222,13 +223,13 @@ impl DiffPage<'_> {
 }
 
 /// Returns the first of these parts of a page whose total size is at most `bytes_max`, and the number of all others.
-pub(crate) fn fitting(parts: Vec<Markup>, bytes_max: usize) -> (Vec<Markup>, usize) {
+pub(crate) fn fitting(parts: Vec<Html>, bytes_max: usize) -> (Vec<Html>, usize) {
     let (all, mut bytes) = (parts.len(), 0);
-    let fits = |part: &Markup| {
-        bytes += part.0.len();
+    let fits = |part: &Html| {
+        bytes += part.bytes();
         bytes <= bytes_max
     };
-    let first: Vec<Markup> = parts.into_iter().take_while(fits).collect();
+    let first: Vec<Html> = parts.into_iter().take_while(fits).collect();
     let others = all - first.len();
     (first, others)
 }

@@ -1,7 +1,7 @@
 //! The bar above each page of documentation. rustdoc has written the rest of the page, so the bar uses its colors, and needs no script.
 
 use cratekeeper_domain::{CrateName, Version};
-use maud::{PreEscaped, html};
+use maud::{Html, html};
 
 const STYLE: &str = include_str!("docs_bar.css");
 
@@ -25,7 +25,7 @@ impl DocsBar<'_> {
         let (_scheme, host) = registry.split_once("://").unwrap_or(("", registry));
         let bar = html! {
             nav #registry-bar aria-label="Registry" {
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
                 a.home href=(registry) { (host) }
                 a.name href={ (registry) "/crates/" (krate) "/" (version) } { (krate) }
                 button type="button" popovertarget="registry-versions" aria-label={ "Version " (version) } { (version) }

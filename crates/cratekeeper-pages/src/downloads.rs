@@ -6,7 +6,7 @@ use std::fmt::Write;
 
 pub use chart::{DownloadsChart, DownloadsLayer};
 use cratekeeper_domain::words::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::moment::day;
 
@@ -66,7 +66,7 @@ impl DownloadCount {
 }
 
 impl DownloadsBox {
-    pub(crate) fn render(&self) -> Markup {
+    pub(crate) fn render(&self) -> Html {
         let numbers = self.other_numbers();
         html! {
             div.downloads {
@@ -99,7 +99,7 @@ impl DownloadsBox {
     }
 
     /// Returns one bar for each day. Screen readers read the numbers instead.
-    fn chart(&self) -> Markup {
+    fn chart(&self) -> Html {
         if self.days.iter().filter(|count| **count > 0).count() < BARS_MIN {
             return html! {};
         }

@@ -13,7 +13,7 @@ use cratekeeper_domain::{
     Login, OwnershipEvent, PackageEvent, Pattern, PolicyEvent, RecordedEvent, StreamId, Token,
     UpstreamEvent, UseEvent, Version,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use packages::{of_image, of_ownership, of_package};
 use public::of_public;
 use storage::of_storage;
@@ -79,7 +79,7 @@ fn came_with(event: &RecordedEvent, all: &[&RecordedEvent], is_wanted: fn(&Event
 }
 
 /// Says who did what, such as `alice published anvils 1.2.0`, with links.
-pub(crate) fn event_sentence(recorded: &RecordedEvent, names: Names<'_>) -> Markup {
+pub(crate) fn event_sentence(recorded: &RecordedEvent, names: Names<'_>) -> Html {
     let (name, subject) = match &recorded.stream {
         StreamId::Crate(name) => {
             let id = names.krate.map_or_else(|| name.id(), CrateName::id);
@@ -99,7 +99,7 @@ pub(crate) fn event_sentence(recorded: &RecordedEvent, names: Names<'_>) -> Mark
         | StreamId::Identity(_)
         | StreamId::Storage
         | StreamId::Audit
-        | StreamId::Findings => (String::new(), Markup::default()),
+        | StreamId::Findings => (String::new(), Html::default()),
     };
     let author = recorded.actor.login.as_ref();
     match &recorded.event {
@@ -131,7 +131,7 @@ pub(crate) fn event_sentence(recorded: &RecordedEvent, names: Names<'_>) -> Mark
     }
 }
 
-fn of_crate(event: &CrateEvent, author: Option<&Login>, krate: &str, itself: &Markup) -> Markup {
+fn of_crate(event: &CrateEvent, author: Option<&Login>, krate: &str, itself: &Html) -> Html {
     let by = by(author);
     let release = |version: &Version| {
         let version = version.to_string();
@@ -165,7 +165,7 @@ fn of_account(
     author: Option<&Login>,
     login: &str,
     revoked: Option<&Token>,
-) -> Markup {
+) -> Html {
     let by = by(author);
     let whose = account(login);
     let own = author.is_some_and(|author| author.as_str() == login);
@@ -206,7 +206,7 @@ fn of_account(
     }
 }
 
-fn of_installation(event: &InstallationEvent, author: Option<&Login>) -> Markup {
+fn of_installation(event: &InstallationEvent, author: Option<&Login>) -> Html {
     let by = by(author);
     match event {
         InstallationEvent::ClusterFounded { cluster, .. } => {
@@ -233,7 +233,7 @@ fn of_installation(event: &InstallationEvent, author: Option<&Login>) -> Markup 
     }
 }
 
-fn of_upstream(event: &UpstreamEvent, author: Option<&Login>, krate: &Markup) -> Markup {
+fn of_upstream(event: &UpstreamEvent, author: Option<&Login>, krate: &Html) -> Html {
     let by = by(author);
     match event {
         UpstreamEvent::IndexRead { gone, .. } if gone.is_empty() => {
@@ -254,7 +254,7 @@ fn of_upstream(event: &UpstreamEvent, author: Option<&Login>, krate: &Markup) ->
     }
 }
 
-fn of_policy(event: &PolicyEvent, author: Option<&Login>) -> Markup {
+fn of_policy(event: &PolicyEvent, author: Option<&Login>) -> Html {
     let by = by(author);
     match event {
         PolicyEvent::RuleSet { rule } => html! { (by) " set the " (named_rule(&rule.name)) },
@@ -279,7 +279,7 @@ fn of_policy(event: &PolicyEvent, author: Option<&Login>) -> Markup {
     }
 }
 
-fn by(author: Option<&Login>) -> Markup {
+fn by(author: Option<&Login>) -> Html {
     match author {
         Some(login) => account(login.as_str()),
         None => html! { "The cluster" },

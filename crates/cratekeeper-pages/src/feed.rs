@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::limits::DESCRIPTION_CHARS_MAX;
 use cratekeeper_domain::{Owner, PackageId, RecordedEvent, Timestamp, is_hidden};
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use crate::addresses::{encode_value, package_page, version_page};
 
@@ -81,7 +81,7 @@ impl Feed<'_> {
         let newest_ms = self.changes.first().map_or(0, |(_, newest)| newest.time_ms);
         // Unlike in HTML, each element needs an end.
         let feed = html! {
-            (PreEscaped("<?xml version=\"1.0\" encoding=\"utf-8\"?>\n"))
+            (Html::from_already_escaped_const("<?xml version=\"1.0\" encoding=\"utf-8\"?>\n"))
             feed xmlns="http://www.w3.org/2005/Atom" {
                 title {
                     @match self.subject {
@@ -109,9 +109,9 @@ impl Feed<'_> {
         feed.into_string().replace(is_forbidden, "\u{fffd}")
     }
 
-    fn entry(&self, id: &PackageId, recorded: &RecordedEvent) -> Markup {
+    fn entry(&self, id: &PackageId, recorded: &RecordedEvent) -> Html {
         let Some(change) = recorded.event.version_change() else {
-            return Markup::default();
+            return Html::default();
         };
         let url = self.public_url;
         let (version, time_ms) = (&change.version, recorded.time_ms);

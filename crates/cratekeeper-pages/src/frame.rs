@@ -3,7 +3,7 @@
 mod header;
 
 use cratekeeper_domain::{Format, Login};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 use crate::ClusterState;
 use crate::addresses::encode_value;
@@ -47,18 +47,18 @@ pub struct Visitor<'a> {
 
 impl Frame<'_> {
     /// Returns the whole document. `title` names the page, and is empty on the home page.
-    pub(crate) fn document(&self, title: &str, content: &Markup) -> String {
+    pub(crate) fn document(&self, title: &str, content: &Html) -> String {
         let search = html! { @if self.may_read() { (self.search_box("Search")) } };
         self.framed(title, &search, content)
     }
 
     /// Returns a document that begins with a large search box, instead of the one in the header.
-    pub(crate) fn document_with_search(&self, title: &str, hint: &str, content: &Markup) -> String {
+    pub(crate) fn document_with_search(&self, title: &str, hint: &str, content: &Html) -> String {
         let content = html! { (self.search_box(hint)) (content) };
-        self.framed(title, &Markup::default(), &content)
+        self.framed(title, &Html::default(), &content)
     }
 
-    fn framed(&self, title: &str, search: &Markup, content: &Markup) -> String {
+    fn framed(&self, title: &str, search: &Html, content: &Html) -> String {
         let name = self.registry;
         let document = html! {
             (DOCTYPE)
@@ -110,7 +110,7 @@ impl Frame<'_> {
         url.split_once("://").map_or(url, |(_scheme, host)| host)
     }
 
-    fn search_box(&self, hint: &str) -> Markup {
+    fn search_box(&self, hint: &str) -> Html {
         html! {
             form.find role="search" action="/search" {
                 input type="search" name="q" value=(self.search) placeholder=(hint) aria-label="Search packages"
@@ -130,7 +130,7 @@ impl Frame<'_> {
         format!("/login/token?next={}", encode_value(self.here))
     }
 
-    fn footer(&self) -> Markup {
+    fn footer(&self) -> Html {
         html! {
             footer.foot {
                 span { "Cratekeeper " (self.release) }

@@ -5,10 +5,11 @@ mod own;
 
 use cratekeeper_domain::words::grouped;
 pub use entrance::EntrancePage;
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 pub use own::{OwnPackage, OwnPackages};
 
 use crate::addresses::version_page;
+use crate::html_size::HtmlSize;
 use crate::malware::alarm;
 use crate::moment::ago;
 use crate::rows::Row;
@@ -81,7 +82,7 @@ impl HomePage<'_> {
     }
 
     /// Names what the page lacks, because a missing warning would look like good news.
-    fn gaps(&self) -> Markup {
+    fn gaps(&self) -> Html {
         html! {
             @if self.catalog.is_none() {
                 p.notice.warn role="status" { "This node cannot list the packages yet. Load this page again in a moment." }
@@ -95,7 +96,7 @@ impl HomePage<'_> {
         }
     }
 
-    fn lists(&self, frame: &Frame<'_>) -> Markup {
+    fn lists(&self, frame: &Frame<'_>) -> Html {
         let own = self.own.filter(|own| !own.packages.is_empty());
         let used = self.catalog.map_or(&[][..], |catalog| &catalog.used);
         let first = match own {
@@ -120,11 +121,7 @@ impl HomePage<'_> {
         }
     }
 
-    fn new_card<'p>(
-        &self,
-        packages: impl Iterator<Item = &'p ListedPackage>,
-        now_ms: u64,
-    ) -> Markup {
+    fn new_card<'p>(&self, packages: impl Iterator<Item = &'p ListedPackage>, now_ms: u64) -> Html {
         let row = |(place, package): (usize, &ListedPackage)| {
             let row = package.row();
             let headline = self.headlines.get(place).and_then(Option::as_deref);
@@ -145,7 +142,7 @@ impl HomePage<'_> {
         }
     }
 
-    fn public_card(&self, now_ms: u64) -> Markup {
+    fn public_card(&self, now_ms: u64) -> Html {
         html! {
             section.card #public {
                 h2 { "Public packages in use" }
@@ -158,7 +155,7 @@ impl HomePage<'_> {
         }
     }
 
-    fn setup_card(&self, frame: &Frame<'_>) -> Markup {
+    fn setup_card(&self, frame: &Frame<'_>) -> Html {
         html! {
             section.card #setup {
                 div.heading {
@@ -178,7 +175,7 @@ fn welcome(frame: &Frame<'_>) -> String {
     }
 }
 
-fn nothing_yet(frame: &Frame<'_>) -> Markup {
+fn nothing_yet(frame: &Frame<'_>) -> Html {
     html! {
         section.card {
             h2 { "Ready for the first package" }
@@ -189,7 +186,7 @@ fn nothing_yet(frame: &Frame<'_>) -> Markup {
 }
 
 /// Returns `None` until someone uses a package.
-fn most_used(packages: &[ListedPackage]) -> Option<Markup> {
+fn most_used(packages: &[ListedPackage]) -> Option<Html> {
     let row = |package: &ListedPackage| {
         let used = package.use_in_words()?;
         Some(Row { end: html! { span.end { (used) } }, ..package.row() })
@@ -207,10 +204,10 @@ fn most_used(packages: &[ListedPackage]) -> Option<Markup> {
 }
 
 /// Returns a list with as many rows as [`LIST_BYTES_MAX`] allows.
-fn rows(rows: impl Iterator<Item = Row>) -> Markup {
+fn rows(rows: impl Iterator<Item = Row>) -> Html {
     let mut bytes = 0;
-    let fitting = rows.map(|row| row.render()).take_while(|row| {
-        bytes += row.0.len();
+    let fitting = rows.map(|row| row.to_html()).take_while(|row| {
+        bytes += row.bytes();
         bytes <= LIST_BYTES_MAX
     });
     html! { ul.rows { @for row in fitting { (row) } } }

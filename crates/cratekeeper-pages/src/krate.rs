@@ -11,14 +11,14 @@ pub use about::CrateAbout;
 use cratekeeper_domain::{Job, Login};
 pub use downloads::{CrateDownloadsPage, DownloadedVersion, KnownAccounts};
 pub use logged::LoggedVersion;
-use maud::{Markup, html};
+use maud::{Html, html};
 pub(crate) use problems::{advisory, explanation, in_words, marks, problems_notice, version_marks};
 
 use crate::addresses::account;
 use crate::pipelines::run;
 
 /// Names who has published a version: `alice`, or `gitlab.acme.anvils, job 4711, commit 1a2b3c`.
-pub(crate) fn publisher(login: &Login, job: Option<&Job>) -> Markup {
+pub(crate) fn publisher(login: &Login, job: Option<&Job>) -> Html {
     html! {
         (account(login.as_str()))
         @if let Some(run) = job.and_then(run) { ", " (run) }
@@ -26,7 +26,7 @@ pub(crate) fn publisher(login: &Login, job: Option<&Job>) -> Markup {
 }
 
 /// A table that scrolls sideways on a narrow screen. `label` is its name for screen readers.
-pub(crate) fn table(label: &str, columns: &[&str], rows: &Markup) -> Markup {
+pub(crate) fn table(label: &str, columns: &[&str], rows: &Html) -> Html {
     html! {
         div.scroll tabindex="0" role="region" aria-label=(label) {
             table {

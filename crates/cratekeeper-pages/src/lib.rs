@@ -21,6 +21,7 @@ mod file_content;
 mod formats;
 mod frame;
 mod home;
+mod html_size;
 mod invitation;
 mod krate;
 mod malware;

@@ -9,7 +9,7 @@ mod upstreams;
 
 pub use cached::{CachedPackages, CachedRow};
 use cratekeeper_domain::words::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 pub use refusals::{RefusalRemedy, RefusalRow, Refusals};
 pub use rules::{RuleAuthor, RuleRow, Rules};
 pub use upstreams::UpstreamRow;
@@ -69,15 +69,15 @@ impl MirrorsPage {
             _ if self.upstreams.is_empty() => ("", no_upstream()),
             MirrorsTab::Overview(overview) => ("", self.overview(overview, now_ms)),
             MirrorsTab::Refusals(refusals, neighbors) => {
-                let card = refusals.card(self, now_ms, &Markup::default());
+                let card = refusals.card(self, now_ms, &Html::default());
                 ("refusals", html! { (card) (neighbors.render("Newer", "Older")) })
             }
             MirrorsTab::Cached(cached, neighbors) => {
-                let card = cached.card(self, now_ms, &Markup::default());
+                let card = cached.card(self, now_ms, &Html::default());
                 ("cached", html! { (card) (neighbors.render("Previous", "Next")) })
             }
             MirrorsTab::Rules(rules, neighbors) => {
-                let card = rules.card(self, now_ms, &Markup::default());
+                let card = rules.card(self, now_ms, &Html::default());
                 ("rules", html! { (card) (neighbors.render("Previous", "Next")) })
             }
         };
@@ -105,7 +105,7 @@ impl MirrorsPage {
         mirrors_address(self.chosen.as_ref().map(|it| it.status.name.as_str()))
     }
 
-    fn head(&self, frame: &Frame<'_>) -> Markup {
+    fn head(&self, frame: &Frame<'_>) -> Html {
         html! {
             @if let Some(upstream) = &self.chosen {
                 div.head.package {
@@ -129,7 +129,7 @@ impl MirrorsPage {
         }
     }
 
-    fn tabs(&self, current: &str) -> Markup {
+    fn tabs(&self, current: &str) -> Html {
         let tabs =
             [("", "Overview"), ("refusals", "Refused"), ("cached", "Cached"), ("rules", "Rules")];
         html! {
@@ -142,7 +142,7 @@ impl MirrorsPage {
     }
 
     /// Refusals come first, because most visitors come after a failed install.
-    fn overview(&self, overview: &MirrorsOverview, now_ms: u64) -> Markup {
+    fn overview(&self, overview: &MirrorsOverview, now_ms: u64) -> Html {
         let MirrorsOverview { refusals, cached, downloads, rules } = overview;
         let all = |tab: &str, shown: usize, total: usize, noun: &str| {
             let address = format!("{}?tab={tab}", self.address());
@@ -170,7 +170,7 @@ impl MirrorsPage {
     }
 }
 
-fn downloads_card(downloads: Option<&MirrorUse>) -> Markup {
+fn downloads_card(downloads: Option<&MirrorUse>) -> Html {
     html! {
         section.card #downloads {
             h2 { "Downloads " small { "Last 30 days" } }
@@ -189,7 +189,7 @@ fn downloads_card(downloads: Option<&MirrorUse>) -> Markup {
     }
 }
 
-fn no_upstream() -> Markup {
+fn no_upstream() -> Html {
     html! {
         section.card {
             h2 { "This registry has no upstream" }

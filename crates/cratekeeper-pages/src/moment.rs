@@ -3,7 +3,7 @@
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Day, Timestamp};
-use maud::{Markup, html};
+use maud::{Html, html};
 use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
 use time::macros::format_description;
@@ -14,7 +14,7 @@ const DAY: u64 = 24 * HOUR;
 const RECENT: u64 = 22 * DAY;
 
 /// Shows a past time, such as `5 minutes ago` or `Nov 21, 2026`.
-pub(crate) fn ago(now_ms: u64, time_ms: u64) -> Markup {
+pub(crate) fn ago(now_ms: u64, time_ms: u64) -> Html {
     let text = match now_ms.saturating_sub(time_ms) / 1000 {
         0..MINUTE => "just now".to_owned(),
         seconds @ MINUTE..DAY => format!("{} ago", duration(seconds)),
@@ -25,7 +25,7 @@ pub(crate) fn ago(now_ms: u64, time_ms: u64) -> Markup {
 }
 
 /// Shows a future time, such as `in 5 minutes` or `Nov 21, 2026`. Rounds it, because 12 hours must not become 11 after a second.
-pub(crate) fn until(now_ms: u64, time_ms: u64) -> Markup {
+pub(crate) fn until(now_ms: u64, time_ms: u64) -> Html {
     let text = match time_ms.saturating_sub(now_ms).div_ceil(1000) {
         seconds @ 0..MINUTE => format!("in {}", duration(seconds)),
         seconds @ MINUTE..HOUR => format!("in {}", duration(seconds + MINUTE / 2)),
@@ -36,7 +36,7 @@ pub(crate) fn until(now_ms: u64, time_ms: u64) -> Markup {
 }
 
 /// Shows a time like `Nov 21, 2026, 12:00 UTC`.
-pub(crate) fn minute(time_ms: u64) -> Markup {
+pub(crate) fn minute(time_ms: u64) -> Html {
     let format =
         format_description!("[month repr:short] [day padding:none], [year], [hour]:[minute] UTC");
     moment(time_ms, &formatted(time_ms, format))
@@ -65,7 +65,7 @@ pub(crate) fn exact(time_ms: u64) -> String {
 }
 
 /// A text for a time, with the exact time for programs and for those who point at it.
-fn moment(time_ms: u64, text: &str) -> Markup {
+fn moment(time_ms: u64, text: &str) -> Html {
     html! { time datetime=(Timestamp(time_ms).whole_seconds()) title=(exact(time_ms)) { (text) } }
 }
 
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn only_the_last_three_weeks_are_relative() {
-        let text = |time: Markup| {
+        let text = |time: Html| {
             let html = time.into_string();
             let (_, text) = html.split_once('>').expect("a tag");
             text.trim_end_matches("</time>").to_owned()

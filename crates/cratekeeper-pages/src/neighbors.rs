@@ -1,6 +1,6 @@
 //! Links between the pages of a long list.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Addresses of the pages before and after this one.
 #[derive(Debug, Default)]
@@ -24,7 +24,7 @@ impl Neighbors {
     }
 
     /// Returns links with these texts, unless this is the only page.
-    pub(crate) fn render(&self, before: &str, after: &str) -> Markup {
+    pub(crate) fn render(&self, before: &str, after: &str) -> Html {
         html! {
             @if self.before.is_some() || self.after.is_some() {
                 nav.pages aria-label="Pages" {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use blocks::{Block, blocks, definitions};
 use cratekeeper_domain::{Changelog, PackageId, decode_unless_binary};
 use headline::headline;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use outline::{Line, outline};
 use section::{Section, sections};
 
@@ -122,12 +122,12 @@ impl News {
         self.html.len() + texts.map(String::len).sum::<usize>()
     }
 
-    pub(crate) fn text(&self) -> Markup {
-        html! { div.readme { (PreEscaped(&*self.html)) } }
+    pub(crate) fn text(&self) -> Html {
+        html! { div.readme { (Html::from_already_escaped(self.html.to_string())) } }
     }
 
     /// Links to the whole changelog.
-    pub(crate) fn link(&self) -> Markup {
+    pub(crate) fn link(&self) -> Html {
         let words = if self.is_cut { "More in the changelog" } else { "Whole changelog" };
         html! { @if let Some(address) = &self.address { a href=(address) { (words) } } }
     }
@@ -150,7 +150,7 @@ pub(crate) fn card(
     version: &str,
     previous: Option<&str>,
     news: Option<&News>,
-) -> Markup {
+) -> Html {
     html! {
         @if news.is_some() || previous.is_some() {
             section.card.news.slim[news.is_none()] {

@@ -1,7 +1,7 @@
 //! Owners and readers of packages: links to their pages, and the card that says whom to ask.
 
 use cratekeeper_domain::{Login, Owner};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::addresses::account;
 use crate::rows::{Row, avatar};
@@ -31,7 +31,7 @@ pub struct Contact {
 }
 
 impl Contacts {
-    pub(crate) fn card(&self) -> Markup {
+    pub(crate) fn card(&self) -> Html {
         let owners = self.first.len() + self.others.len();
         html! {
             section.card.contacts {
@@ -69,7 +69,7 @@ impl Contact {
 }
 
 /// Links to the page of an account or a team.
-pub(crate) fn owner(owner: &Owner) -> Markup {
+pub(crate) fn owner(owner: &Owner) -> Html {
     match owner {
         Owner::Account(login) => account(login.as_str()),
         Owner::Team(name) => html! { a href={ "/teams/" (name) } { (owner) } },
@@ -80,7 +80,7 @@ pub(crate) fn owner(owner: &Owner) -> Markup {
 pub(crate) fn first_owners<'a>(
     owners: impl IntoIterator<Item = &'a Owner, IntoIter: ExactSizeIterator>,
     max: usize,
-) -> Markup {
+) -> Html {
     let owners = owners.into_iter();
     let others = owners.len().saturating_sub(max);
     html! {

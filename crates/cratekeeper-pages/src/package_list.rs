@@ -8,7 +8,7 @@ use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Format, Owner, PackageId, PublicId, UpstreamCrateId};
 pub(crate) use excerpt::{Marks, beginning, cut};
 pub use matches::Matches;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::addresses::package_page;
 use crate::audit::verdict_badge;
@@ -79,7 +79,7 @@ pub struct PackageList {
 }
 
 impl PackageList {
-    pub(crate) fn render(&self, now_ms: u64) -> Markup {
+    pub(crate) fn render(&self, now_ms: u64) -> Html {
         html! {
             @if self.packages.is_empty() { p { "There are no packages on this page." } }
             @else { (package_rows(&self.packages, now_ms)) }
@@ -89,12 +89,12 @@ impl PackageList {
 }
 
 /// Shows packages with columns for update, use and owner. A narrow list has fewer columns.
-pub(crate) fn package_rows(packages: &[ListedPackage], now_ms: u64) -> Markup {
+pub(crate) fn package_rows(packages: &[ListedPackage], now_ms: u64) -> Html {
     marked_rows(packages, &Marks::default(), now_ms)
 }
 
 /// Like [`package_rows`], but marks the words that were searched.
-pub(crate) fn marked_rows(packages: &[ListedPackage], marks: &Marks, now_ms: u64) -> Markup {
+pub(crate) fn marked_rows(packages: &[ListedPackage], marks: &Marks, now_ms: u64) -> Html {
     html! {
         div.listing {
             div.legend aria-hidden="true" { span { "Package" } span.when { "Updated" } span.use { "Use" } span.who { "Owner" } }
@@ -180,7 +180,7 @@ impl ListedPackage {
                 (self.usability)
             },
             text,
-            end: Markup::default(),
+            end: Html::default(),
         }
     }
 
@@ -215,7 +215,7 @@ impl ListedPackage {
         })
     }
 
-    fn columns(&self, now_ms: u64) -> Markup {
+    fn columns(&self, now_ms: u64) -> Html {
         html! {
             span.end.when { @if let Some(time_ms) = self.time_ms { (ago(now_ms, time_ms)) } }
             span.end.use { @for (place, text) in self.uses().iter().enumerate() { @if place > 0 { br; } (text) } }

@@ -1,7 +1,7 @@
 //! What pages show about pipelines: their jobs, and which of them are trusted.
 
 use cratekeeper_domain::{Claims, Job, TrustedJobs, TrustedPipeline};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::changes::ask_first;
 use crate::moment::ago;
@@ -98,7 +98,7 @@ pub(crate) fn claims_in_words(claims: &Claims) -> Vec<String> {
 }
 
 /// An item in a list of trusted pipelines, with the form `distrust` if the visitor may remove it.
-pub(crate) fn trust_item(trusted: &TrustedJobs, may_remove: bool, now_ms: u64) -> Markup {
+pub(crate) fn trust_item(trusted: &TrustedJobs, may_remove: bool, now_ms: u64) -> Html {
     let trust = &trusted.trust;
     html! {
         div {
@@ -123,7 +123,7 @@ pub(crate) fn pipeline_item(
     trusted: &TrustedJobs,
     may_remove: bool,
     now_ms: u64,
-) -> Markup {
+) -> Html {
     let Some(fields) = PipelineFields::of(kind, &trusted.trust.claims) else {
         return trust_item(trusted, may_remove, now_ms);
     };
@@ -145,11 +145,11 @@ pub(crate) fn pipeline_item(
     }
 }
 
-fn origin(trusted: &TrustedJobs, now_ms: u64) -> Markup {
+fn origin(trusted: &TrustedJobs, now_ms: u64) -> Html {
     html! { span { "added " (ago(now_ms, trusted.since_ms)) @if let Some(by) = &trusted.by { " by " (by) } } }
 }
 
-fn removal(trust: &TrustedPipeline) -> Markup {
+fn removal(trust: &TrustedPipeline) -> Html {
     let button = html! {
         form method="post" {
             (form_name("distrust"))

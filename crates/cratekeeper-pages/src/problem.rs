@@ -1,6 +1,6 @@
 //! The page for everything that went wrong.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::package_list::package_rows;
 use crate::words::sentence;
@@ -38,7 +38,7 @@ impl ProblemPage<'_> {
     }
 }
 
-fn search(searched: &str) -> Markup {
+fn search(searched: &str) -> Html {
     html! {
         form.line action="/search" {
             label {

@@ -20,7 +20,7 @@ pub use files::MirroredFile;
 pub use head::MirroredHead;
 use head::Part;
 pub(crate) use head::comparison_head;
-use maud::{Markup, html};
+use maud::{Html, html};
 pub use obstacle::Obstacle;
 pub use overview::{MirroredOverview, MirroredPackage};
 pub use usability::Usability;
@@ -130,7 +130,7 @@ fn version_address(version: &str) -> String {
     format!("?version={}", encode_value(version))
 }
 
-fn dependents(name: &str, rows: &[DependentRow], neighbors: &Neighbors) -> Markup {
+fn dependents(name: &str, rows: &[DependentRow], neighbors: &Neighbors) -> Html {
     html! {
         section.card {
             @if rows.is_empty() { p { "No crate of this registry depends on " (name) "." } }

@@ -15,7 +15,7 @@ use cratekeeper_domain::decode_unless_binary;
 use finished::finish;
 use links::{ID_PREFIX, Links};
 use markdown::{Markdown, TASK};
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use prepared::{DIVIDER, FORMATTING, prepare};
 
 use crate::VersionUrl;
@@ -69,9 +69,9 @@ impl Readme {
     }
 
     /// Returns the readme, or why there is none.
-    pub(crate) fn shown(&self) -> Markup {
+    pub(crate) fn shown(&self) -> Html {
         match self {
-            Readme::Html(html) => PreEscaped(html.to_string()),
+            Readme::Html(html) => Html::from_already_escaped(html.to_string()),
             Readme::Missing => html! { p.muted { "This version has no readme." } },
             Readme::Later => {
                 html! { p.muted { "The readme is not ready yet. Reload this page in a moment." } }

@@ -8,7 +8,7 @@ mod tests;
 mod withdrawal;
 
 pub use answer::{RecallAnswer, RecallPage, RecallPart};
-use maud::{Markup, html};
+use maud::{Html, html};
 pub use release::{RecalledRow, Release};
 pub use start::RecallStartPage;
 pub use withdrawal::{ConfirmWithdrawalPage, REMEDIES, WithdrawalPage, WithdrawalRow};
@@ -39,7 +39,7 @@ pub(crate) fn address_of<'a>(id: &str, versions: impl Iterator<Item = &'a str>) 
 }
 
 /// The form with the versions. `error` says why they have no answer.
-fn question(versions: &str, error: Option<&str>, has_help: bool) -> Markup {
+fn question(versions: &str, error: Option<&str>, has_help: bool) -> Html {
     html! {
         form.card.question action="/recall" {
             label for="versions" { "Bad versions " small { "One in each line" } }

@@ -1,6 +1,6 @@
 //! Forms on pages that have several of them. The field `change` names the form.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::words::sentence;
 
@@ -18,13 +18,13 @@ pub fn explains(page: &str, message: &str) -> bool {
 }
 
 /// The field that names a form.
-pub(crate) fn form_name(change: &str) -> Markup {
+pub(crate) fn form_name(change: &str) -> Html {
     html! { input type="hidden" name="change" value=(change); }
 }
 
 impl RefusedForm {
     /// Explains why the form `change` failed, if it did.
-    pub(crate) fn reason(&self, change: &str) -> Markup {
+    pub(crate) fn reason(&self, change: &str) -> Html {
         html! {
             @if self.text("change") == change {
                 // With the focus, it is in view.

@@ -11,7 +11,7 @@ mod tests;
 use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Closeness, Format, PackageId, SearchOrder, TeamName};
 pub use elsewhere::UpstreamMatches;
-use maud::{Markup, html};
+use maud::{Html, html};
 pub use people::FoundOwner;
 pub(crate) use query::first_page;
 use query::split_filters;
@@ -109,7 +109,7 @@ impl SearchPage<'_> {
     }
 
     /// Returns the cards of packages with exactly this name, and then the list of the others.
-    fn packages(&self, frame: &Frame<'_>, marks: &Marks) -> Markup {
+    fn packages(&self, frame: &Frame<'_>, marks: &Marks) -> Html {
         let (all, neighbors) = (&self.results.packages, &self.results.neighbors);
         let (exact, others) = all.split_at(self.results.count_exact(self.query));
         html! {
@@ -129,7 +129,7 @@ impl SearchPage<'_> {
     }
 
     /// Says what to do without results.
-    fn nothing(&self, words: &str) -> Markup {
+    fn nothing(&self, words: &str) -> Html {
         let elsewhere = self.results.matches.total();
         html! {
             @if !self.unusable.is_empty() {

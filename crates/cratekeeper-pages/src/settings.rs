@@ -5,7 +5,7 @@ mod pipelines;
 mod readers;
 
 use cratekeeper_domain::{Format, Owner, ReadingLimit, TrustedJobs};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::badge::badge_to_copy;
 use crate::changes::notice;
@@ -70,7 +70,7 @@ impl SettingsPage<'_> {
         self.head.document(frame, PackageTab::Settings, &content)
     }
 
-    fn badge(&self, frame: &Frame<'_>) -> Markup {
+    fn badge(&self, frame: &Frame<'_>) -> Html {
         let is_public = !frame.members_only && self.limits.is_empty();
         badge_to_copy(frame, &self.head.id, is_public)
     }
@@ -84,7 +84,7 @@ impl SettingsPage<'_> {
         self.head.id.format().noun()
     }
 
-    fn owners(&self) -> Markup {
+    fn owners(&self) -> Html {
         let list = html! {
             ul.rows { @for owner in &self.owners { (self.row(owner)) } }
         };
@@ -128,7 +128,7 @@ impl SettingsPage<'_> {
         }
     }
 
-    fn addition(&self) -> Markup {
+    fn addition(&self) -> Html {
         html! {
             (self.refused.reason("add-owner"))
             form.line method="post" {

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 pub(crate) use clients::images::is_runnable;
 use cratekeeper_domain::{Format, TokenId};
 pub(crate) use install::Install;
-use maud::{Markup, html};
+use maud::{Html, html};
 pub use page::{NewToken, SetupPage};
 pub(crate) use step::word;
 pub(crate) use token::first_token;
@@ -111,7 +111,7 @@ impl Setup {
 }
 
 /// A block of text with a button that copies it. `name` says what it is.
-pub(crate) fn copyable(name: &str, text: &str) -> Markup {
+pub(crate) fn copyable(name: &str, text: &str) -> Html {
     html! {
         figure.copy {
             figcaption { (name) }
@@ -121,7 +121,7 @@ pub(crate) fn copyable(name: &str, text: &str) -> Markup {
 }
 
 /// The commands that connect all clients.
-fn setup_commands(frame: &Frame<'_>) -> Markup {
+fn setup_commands(frame: &Frame<'_>) -> Html {
     let url = word(frame.public_url);
     copyable("On your computer", &format!("cratekeeper login {url} &&\ncratekeeper setup"))
 }

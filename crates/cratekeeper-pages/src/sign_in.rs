@@ -3,7 +3,7 @@
 
 use cratekeeper_domain::Login;
 use cratekeeper_domain::limits::LOGIN_CHARS_MAX;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::Frame;
 use crate::addresses::encode_value;
@@ -109,7 +109,7 @@ impl ChooseLoginPage<'_> {
         frame.document("Choose a login", &content)
     }
 
-    fn existing_account(&self) -> Markup {
+    fn existing_account(&self) -> Html {
         let login = if self.login.is_empty() { "LOGIN" } else { self.login };
         let link = format!("cratekeeper account link {login} {}", self.identity);
         html! {
@@ -162,7 +162,7 @@ impl SignedOutPage<'_> {
 }
 
 /// The history never forgets a login, so people must know this before they get one.
-fn first_sign_in(next: &str) -> Markup {
+fn first_sign_in(next: &str) -> Html {
     html! {
         p.muted {
             "The first sign-in creates an account. Its login comes from your company account, and cannot be changed or deleted later. "
@@ -172,7 +172,7 @@ fn first_sign_in(next: &str) -> Markup {
 }
 
 /// The form for a token, which returns to `next`.
-fn sign_in_form(next: &str) -> Markup {
+fn sign_in_form(next: &str) -> Html {
     html! {
         form.stack method="post" action="/login/token" {
             input type="hidden" name="next" value=(next);
@@ -182,7 +182,7 @@ fn sign_in_form(next: &str) -> Markup {
     }
 }
 
-fn token_field() -> Markup {
+fn token_field() -> Html {
     html! {
         label {
             "Token"
@@ -193,7 +193,7 @@ fn token_field() -> Markup {
 }
 
 /// Without a provider, administrators create all accounts.
-fn without_token(frame: &Frame<'_>) -> Markup {
+fn without_token(frame: &Frame<'_>) -> Html {
     html! {
         h2 { "No token yet?" }
         p { (first_token(frame)) }
@@ -202,7 +202,7 @@ fn without_token(frame: &Frame<'_>) -> Markup {
 }
 
 /// cargo sends people without a token here.
-fn clients(setup: &Setup, frame: &Frame<'_>) -> Markup {
+fn clients(setup: &Setup, frame: &Frame<'_>) -> Html {
     html! {
         h2 { "Set up a computer" }
         p {

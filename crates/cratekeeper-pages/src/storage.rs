@@ -16,7 +16,7 @@ use cratekeeper_domain::{Format, PackageId, format_size};
 pub(crate) use figures::figures;
 pub(crate) use leaving::{COMPUTING, releases, storage_tab};
 pub use leaving::{LeavingPackage, LeavingPackages};
-use maud::{Markup, html};
+use maud::{Html, html};
 pub use problems::StorageProblems;
 pub use quota::QuotaUse;
 pub use rules::RetentionOverview;
@@ -97,7 +97,7 @@ impl StoragePage {
         }
     }
 
-    fn lead(&self, frame: &Frame<'_>) -> Markup {
+    fn lead(&self, frame: &Frame<'_>) -> Html {
         html! {
             @if frame.administers() { "Who uses the space, and what retention frees. " }
             @else { "The space of the packages that you can see, and what retention frees. " }
@@ -109,7 +109,7 @@ impl StoragePage {
         }
     }
 
-    fn summary(&self) -> Markup {
+    fn summary(&self) -> Html {
         let usage = &self.usage;
         html! {
             section.card {
@@ -126,9 +126,9 @@ impl StoragePage {
         }
     }
 
-    fn teams(&self) -> Markup {
+    fn teams(&self) -> Html {
         if self.team.is_some() {
-            return Markup::default();
+            return Html::default();
         }
         let rows = self.usage.teams.iter().map(|line| {
             let address = storage_address(Some(&line.name), self.format);
@@ -140,7 +140,7 @@ impl StoragePage {
         self.card("Teams", ["Team", "Quota"], rows.collect(), &pages)
     }
 
-    fn packages(&self) -> Markup {
+    fn packages(&self) -> Html {
         let rows = self.usage.packages.iter().filter_map(|line| {
             let id = PackageId::parse(&line.name).ok()?;
             let address = match id.format() {
@@ -165,9 +165,9 @@ impl StoragePage {
         self.card("Largest packages", ["Package", "Share"], fitting_rows, &more)
     }
 
-    fn formats(&self) -> Markup {
+    fn formats(&self) -> Html {
         if self.format.is_some() {
-            return Markup::default();
+            return Html::default();
         }
         let rows = self.usage.formats.iter().filter_map(|line| {
             let format = Format::ALL.into_iter().find(|it| it.word() == line.name)?;
@@ -176,10 +176,10 @@ impl StoragePage {
                 html! { (silent_tile(format)) a.name href=(address) { (format.noun()) "s" } };
             Some(self.row(&name, &self.share(line), line))
         });
-        self.card("Formats", ["Format", "Share"], rows.collect(), &Markup::default())
+        self.card("Formats", ["Format", "Share"], rows.collect(), &Html::default())
     }
 
-    fn mirrors(&self) -> Markup {
+    fn mirrors(&self) -> Html {
         let rows = self.usage.mirrors.iter().map(|line| {
             let name = html! { a.name href={ "/mirrors/" (line.name) } { (line.name) } };
             self.row(&name, &self.share(line), line)
@@ -195,7 +195,7 @@ impl StoragePage {
     }
 
     /// Returns a table whose first two columns have these names. Empty without rows.
-    fn card(&self, title: &str, first: [&str; 2], rows: Vec<Markup>, footer: &Markup) -> Markup {
+    fn card(&self, title: &str, first: [&str; 2], rows: Vec<Html>, footer: &Html) -> Html {
         let mut columns = Vec::from(first);
         columns.extend(["Size", "Last 30 days", "Unused for 90 days"]);
         columns.extend(self.retention.has_rules.then_some("Rules will free"));
@@ -206,7 +206,7 @@ impl StoragePage {
         }
     }
 
-    fn row(&self, name: &Markup, bar: &Markup, line: &UsageLine) -> Markup {
+    fn row(&self, name: &Html, bar: &Html, line: &UsageLine) -> Html {
         let size =
             |bytes: Option<u64>| bytes.filter(|it| *it > 0).map(format_size).unwrap_or_default();
         html! {
@@ -221,7 +221,7 @@ impl StoragePage {
         }
     }
 
-    fn share(&self, line: &UsageLine) -> Markup {
+    fn share(&self, line: &UsageLine) -> Html {
         let percent = quota::percent(line.bytes, self.usage.total.bytes);
         html! { div.portion { progress max="100" value=(percent) aria-hidden="true" {} span { (percent) "%" } } }
     }

@@ -8,7 +8,7 @@ use cratekeeper_domain::{Login, Team, TeamName};
 pub use inviting::{Administrator, InvitationOptions};
 pub use list::TeamsPage;
 pub(crate) use list::team_row;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::changes::{ask_first, notice};
 use crate::diff::fitting;
@@ -73,12 +73,12 @@ impl TeamPage<'_> {
         frame.document(&format!("Team {name}"), &content)
     }
 
-    fn vulnerabilities(&self) -> Markup {
+    fn vulnerabilities(&self) -> Html {
         let address = format!("/vulnerabilities?team={}", self.name);
         html! { section.card { h2 { "Problems" } (onward(&address, "Audit the releases that are in use")) } }
     }
 
-    fn members(&self, administers: bool) -> Markup {
+    fn members(&self, administers: bool) -> Html {
         let (count, groups) = (self.team.members.len(), &self.team.groups);
         let tags = groups.iter().map(|group| html! { li { span { (group) } } });
         let (tags, others) = fitting(tags.collect(), GROUP_LIST_BYTES_MAX);
@@ -107,7 +107,7 @@ impl TeamPage<'_> {
         }
     }
 
-    fn addition(&self) -> Markup {
+    fn addition(&self) -> Html {
         html! {
             (self.refused.reason("add-member"))
             form.line method="post" {
@@ -122,7 +122,7 @@ impl TeamPage<'_> {
         }
     }
 
-    fn changes(&self, with_provider: bool) -> Markup {
+    fn changes(&self, with_provider: bool) -> Html {
         let groups = Vec::from_iter(self.team.groups.iter().map(String::as_str)).join("\n");
         let removal = html! { form method="post" { (form_name("remove")) button.danger { "Remove " (self.name) } } };
         html! {
@@ -160,7 +160,7 @@ impl Member {
 }
 
 /// The field for the groups whose members belong to a team.
-fn groups_field(groups: &str) -> Markup {
+fn groups_field(groups: &str) -> Html {
     html! {
         label {
             "Groups"

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Account, Login, Team, TeamName};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::account::role_in_words;
 use crate::rows::avatar;
@@ -55,7 +55,7 @@ impl UserPage<'_> {
         frame.document(login, &content)
     }
 
-    fn teams(&self) -> Markup {
+    fn teams(&self) -> Html {
         let hidden = self.teams.len().saturating_sub(TEAMS_SHOWN_MAX);
         html! {
             section.card {
@@ -69,7 +69,7 @@ impl UserPage<'_> {
 }
 
 /// The title of the page about an account or a team, whose login or name is `id`.
-pub(crate) fn profile(id: &str, title: &str, about: &Markup) -> Markup {
+pub(crate) fn profile(id: &str, title: &str, about: &Html) -> Html {
     html! { div.profile { (avatar(id)) div { h1 { (title) } p { (about) } } } }
 }
 
@@ -77,9 +77,9 @@ pub(crate) fn profile(id: &str, title: &str, about: &Markup) -> Markup {
 pub(crate) fn owned_packages(
     packages: &PackageList,
     owner: &str,
-    none: &Markup,
+    none: &Html,
     now_ms: u64,
-) -> Markup {
+) -> Html {
     html! {
         section.card.owned {
             h2 { "Packages " @if packages.total > 0 { small { (grouped(packages.total)) } } }

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::words::{listed, some_of};
 use cratekeeper_domain::{ContentDigest, Format, Pattern, Scope};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Maximum number of crate patterns in the description of a token or a trusted pipeline.
 const PATTERNS_SHOWN_MAX: usize = 5;
@@ -17,12 +17,12 @@ pub(crate) fn short_release(release: &str) -> &str {
 }
 
 /// Returns `a, b, c`.
-pub(crate) fn with_commas(items: impl IntoIterator<Item = Markup>) -> Markup {
+pub(crate) fn with_commas(items: impl IntoIterator<Item = Html>) -> Html {
     html! { @for (place, item) in items.into_iter().enumerate() { @if place > 0 { ", " } (item) } }
 }
 
 /// Returns `a, b or c`.
-pub(crate) fn alternatives(items: &[Markup]) -> Markup {
+pub(crate) fn alternatives(items: &[Html]) -> Html {
     html! {
         @for (place, item) in items.iter().enumerate() {
             @if place > 0 { @if place + 1 == items.len() { " or " } @else { ", " } }
@@ -32,13 +32,13 @@ pub(crate) fn alternatives(items: &[Markup]) -> Markup {
 }
 
 /// Turns an error message into a sentence: messages start in lower case and end without a period.
-pub(crate) fn sentence(message: &str) -> Markup {
+pub(crate) fn sentence(message: &str) -> Html {
     let end = if message.ends_with(['.', '?', '!']) { "" } else { "." };
     html! { (with_code(&capitalized(message))) (end) }
 }
 
 /// Shows a text of the rules. What it has between backticks is code.
-pub(crate) fn with_code(text: &str) -> Markup {
+pub(crate) fn with_code(text: &str) -> Html {
     let parts: Vec<&str> = text.split('`').collect();
     let is_code = |place: usize| place % 2 == 1 && place + 1 < parts.len();
     html! {

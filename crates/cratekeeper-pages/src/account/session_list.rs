@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Account, Session};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::AccountPage;
 use crate::moment::{ago, until};
@@ -22,7 +22,7 @@ pub(super) fn may_have_sessions(page: &AccountPage<'_>, now_ms: u64) -> bool {
     page.with_provider || page.sessions.is_none_or(has_open)
 }
 
-pub(super) fn session_list(page: &AccountPage<'_>, now_ms: u64) -> Markup {
+pub(super) fn session_list(page: &AccountPage<'_>, now_ms: u64) -> Html {
     let Some(sessions) = page.sessions else {
         return html! { p { "This node cannot read your sessions at the moment. Reload the page to try again." } };
     };
@@ -49,7 +49,7 @@ fn is_open(session: &Session, account: &Account, now_ms: u64) -> bool {
         && account.sessions_ended_at <= session.sequence
 }
 
-fn item(session: &Session, page: &AccountPage<'_>, now_ms: u64) -> Markup {
+fn item(session: &Session, page: &AccountPage<'_>, now_ms: u64) -> Html {
     let source = session.job.as_ref().map(|job| {
         let source = job.source.as_deref().unwrap_or("A pipeline");
         run(job).map_or(source.to_owned(), |run| format!("{source}, {run}"))

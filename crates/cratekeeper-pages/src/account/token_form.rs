@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::limits::{DAY_MS, TOKEN_NAME_CHARS_MAX};
 use cratekeeper_domain::{Format, GrantSource, Scope};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{AccountPage, TokenOutcome, joined};
 use crate::moment::day;
@@ -57,7 +57,7 @@ impl TokenForm {
 }
 
 /// The form to fill in. After an error, it shows the message and keeps what the visitor typed.
-pub(super) fn token_form(page: &AccountPage<'_>, frame: &Frame<'_>) -> Markup {
+pub(super) fn token_form(page: &AccountPage<'_>, frame: &Frame<'_>) -> Html {
     let (message, form) = match page.outcome {
         TokenOutcome::Refused(refused) => (Some(&refused.message), TokenForm::typed(refused)),
         TokenOutcome::None | TokenOutcome::Created { .. } => (None, TokenForm::suggested(page)),
@@ -93,7 +93,7 @@ pub(super) fn token_form(page: &AccountPage<'_>, frame: &Frame<'_>) -> Markup {
 }
 
 /// Explains the patterns of other formats. A token that is only valid for crates cannot create one for them.
-fn about_other_formats(page: &AccountPage<'_>) -> Markup {
+fn about_other_formats(page: &AccountPage<'_>) -> Html {
     let held = page.held;
     let all: Vec<String> = page.formats.iter().map(all_packages).collect();
     html! {
@@ -111,7 +111,7 @@ fn all_packages(format: &Format) -> String {
     format!("{}:*", format.as_str())
 }
 
-fn scopes(page: &AccountPage<'_>, form: &TokenForm, members_only: bool) -> Markup {
+fn scopes(page: &AccountPage<'_>, form: &TokenForm, members_only: bool) -> Html {
     let packages = page.packages();
     html! {
         fieldset {
@@ -146,7 +146,7 @@ fn explanation(scope: Scope, packages: &str, members_only: bool) -> String {
 }
 
 /// The choice of an expiry. A new token outlives neither the one that the visitor signed in with, nor the maximum lifetime.
-fn expiry(page: &AccountPage<'_>, chosen: &str, now_ms: u64) -> Markup {
+fn expiry(page: &AccountPage<'_>, chosen: &str, now_ms: u64) -> Html {
     let held_until_ms = page.held.expires_at_ms;
     let latest_ms = held_until_ms.into_iter().chain(page.latest_expiry_ms).min();
     let possible = |days: &u64| latest_ms.is_none_or(|end| now_ms + days * DAY_MS <= end);

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Account, LastUse, Token, TokenId, TokenUses};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::changes::ask_first;
 use crate::diff::fitting;
@@ -27,7 +27,7 @@ pub(crate) fn token_list(
     seen_by: SeenBy<'_>,
     suspended_at_ms: Option<u64>,
     now_ms: u64,
-) -> Markup {
+) -> Html {
     let held = |token: &Token| matches!(seen_by, SeenBy::Owner(Some(held)) if *held == token.id);
     let tokens = account.tokens.values();
     let tokens = tokens.filter(|token| !token.revoked);
@@ -63,7 +63,7 @@ fn description(
     last_use: LastUse,
     suspended_at_ms: Option<u64>,
     now_ms: u64,
-) -> Markup {
+) -> Html {
     // Tokens that expire earlier, and those for emergencies, need no sign-in.
     let suspended_at_ms = suspended_at_ms.filter(|suspended| {
         let ends_later = token.expires_at_ms.is_none_or(|end| *suspended < end);
@@ -104,7 +104,7 @@ fn description(
     }
 }
 
-fn revocation(token: &Token, held: bool, seen_by: SeenBy<'_>) -> Markup {
+fn revocation(token: &Token, held: bool, seen_by: SeenBy<'_>) -> Html {
     let action = if held { "Revoke and sign out" } else { "Revoke" };
     let button = html! { button.danger { "Revoke " (token.name) } };
     let form = match seen_by {

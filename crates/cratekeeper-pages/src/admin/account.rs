@@ -1,7 +1,7 @@
 //! `/admin/accounts/{login}`: explains what an account may do, and changes it.
 
 use cratekeeper_domain::{Access, Account, Owner, PackageId, TokenId, TokenUses};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::AccessTab;
 use super::invitation::{NewInvitation, invitation_of, role_field};
@@ -75,11 +75,11 @@ impl AccountRightsPage<'_> {
     }
 
     /// Says what has changed, as far as that is still so.
-    fn change_notice(&self) -> Markup {
+    fn change_notice(&self) -> Html {
         let account = self.account;
         let login = &account.login;
         match self.done {
-            _ if !self.refused.fields.is_empty() || self.invitation.is_some() => Markup::default(),
+            _ if !self.refused.fields.is_empty() || self.invitation.is_some() => Html::default(),
             "disable" if account.disabled => notice(
                 &html! { strong { (login) " is disabled." } " No one can sign in to the account or use its tokens." },
                 Some(&html! { (form_name("enable")) button { "Undo" } }),
@@ -101,19 +101,19 @@ impl AccountRightsPage<'_> {
             }
             "revoke" => notice(&html! { "The token is revoked." }, None),
             "withdraw" => notice(&html! { "The invitation link does not work any more." }, None),
-            _ => Markup::default(),
+            _ => Html::default(),
         }
     }
 
-    fn facts(&self, now_ms: u64) -> Markup {
+    fn facts(&self, now_ms: u64) -> Html {
         let account = self.account;
-        let teams: Vec<Markup> = self.access.teams_of(account).map(team).collect();
+        let teams: Vec<Html> = self.access.teams_of(account).map(team).collect();
         let ids = self.without_owner.iter().filter_map(|id| PackageId::parse(id).ok());
         let without_owner = ids.map(|id| html! { a href=(package_settings(&id)) { (id) } });
         let trusts = self.access.trusts.values();
         let trusted =
             trusts.filter(|it| it.by.as_ref() == Some(&account.login)).map(|it| &it.trust);
-        let pipelines: Vec<Markup> = trusted
+        let pipelines: Vec<Html> = trusted
             .map(|it| html! { a href={ "/admin/trusts?filter=" (it.login) } { (it.login) } })
             .collect();
         html! {
@@ -151,7 +151,7 @@ impl AccountRightsPage<'_> {
         }
     }
 
-    fn changes(&self, now_ms: u64) -> Markup {
+    fn changes(&self, now_ms: u64) -> Html {
         let account = self.account;
         let (status, change_status) = if account.disabled {
             ("enable", "Enable the account")
@@ -176,7 +176,7 @@ impl AccountRightsPage<'_> {
     }
 
     /// The form that chooses who signs in to the account.
-    fn identity(&self) -> Markup {
+    fn identity(&self) -> Html {
         html! {
             (self.refused.reason("link"))
             form.stack method="post" {
@@ -191,7 +191,7 @@ impl AccountRightsPage<'_> {
         }
     }
 
-    fn rights(&self) -> Markup {
+    fn rights(&self) -> Html {
         let rights = Rights::of(self.account, self.access);
         html! {
             section.card #rights {
@@ -225,7 +225,7 @@ impl AccountRightsPage<'_> {
     }
 
     /// Links to the packages of the account, and to those of each team.
-    fn owners(&self) -> Markup {
+    fn owners(&self) -> Html {
         let own = Owner::Account(self.account.login.clone());
         let teams = self.access.teams_of(self.account);
         let teams = teams.map(|team| Owner::Team(team.clone()));
@@ -238,7 +238,7 @@ impl AccountRightsPage<'_> {
     }
 }
 
-fn first_links(links: Vec<Markup>) -> Markup {
+fn first_links(links: Vec<Html>) -> Html {
     let (first, others) = fitting(links, LINKS_BYTES_MAX);
     html! {
         (with_commas(first))

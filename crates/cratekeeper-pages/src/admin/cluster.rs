@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::format_size;
 use cratekeeper_domain::words::{counted, plural};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::Frame;
 use crate::moment::{ago, exact, until};
@@ -121,7 +121,7 @@ impl ClusterPage {
         frame.document("Cluster", &content)
     }
 
-    fn all_nodes(&self, now_ms: u64) -> Markup {
+    fn all_nodes(&self, now_ms: u64) -> Html {
         html! {
             section.card {
                 h2 {
@@ -140,7 +140,7 @@ impl ClusterPage {
     }
 
     /// The state, with what it means and what to do.
-    fn banner(&self, now_ms: u64) -> Markup {
+    fn banner(&self, now_ms: u64) -> Html {
         let (state, trouble) = (self.state(now_ms), self.backup_trouble(now_ms));
         match self.health {
             ClusterHealth::Healthy => html! {
@@ -168,7 +168,7 @@ impl ClusterPage {
         }
     }
 
-    fn last_backup(&self, now_ms: u64) -> Markup {
+    fn last_backup(&self, now_ms: u64) -> Html {
         let Some(backup) = &self.backup else {
             return html! { p { span.state.warn { "None. " } code { "backup.to" } " is not configured." } };
         };
@@ -190,7 +190,7 @@ impl ClusterPage {
         }
     }
 
-    fn newest_snapshot(&self) -> Markup {
+    fn newest_snapshot(&self) -> Html {
         let Some(snapshot) = self.snapshot else {
             return html! { p { "This node has none yet." } };
         };
@@ -200,7 +200,7 @@ impl ClusterPage {
 }
 
 impl NodeRow {
-    fn render(&self, now_ms: u64) -> Markup {
+    fn render(&self, now_ms: u64) -> Html {
         let role = match self.role {
             _ if self.leader => "leader",
             NodeRole::Voter => "voter",
@@ -223,7 +223,7 @@ impl NodeRow {
         }
     }
 
-    fn readiness(&self) -> Markup {
+    fn readiness(&self) -> Html {
         match self.ready {
             _ if self.draining => html! { span.badge { "stopping" } },
             _ if self.gives_way => html! { span.badge.bad { "gives way" } },
@@ -242,7 +242,7 @@ impl NodeRow {
         }
     }
 
-    fn free_disk(&self) -> Markup {
+    fn free_disk(&self) -> Html {
         let Some(free) = self.free_disk_bytes else {
             return html! { "unknown" };
         };
@@ -260,7 +260,7 @@ impl NodeRow {
     }
 
     /// A node that reports its disk also reports its certificate, if it has one.
-    fn certificate(&self, now_ms: u64) -> Markup {
+    fn certificate(&self, now_ms: u64) -> Html {
         match self.certificate_expires_at_ms {
             Some(time_ms) if time_ms <= now_ms => html! { "expired " (ago(now_ms, time_ms)) },
             Some(time_ms) => html! { "expires " (until(now_ms, time_ms)) },
@@ -271,7 +271,7 @@ impl NodeRow {
 }
 
 /// What to do if a majority is lost permanently. The documentation has the same steps, but in an emergency, few people have it at hand.
-fn recovery() -> Markup {
+fn recovery() -> Html {
     html! {
         h2 { "If most voters are lost permanently, with their data" }
         p { "Copy these steps now, because this page disappears with the first one. You lose only what no remaining node has received." }
@@ -384,8 +384,8 @@ mod tests {
 
     #[test]
     fn free_space_is_compared_with_the_disk_if_that_is_known() {
-        assert!(node(2).free_disk().0.contains("39 GiB of 270 GiB free"));
-        assert_eq!(node(1).free_disk().0, "39 GiB free");
+        assert!(node(2).free_disk().into_string().contains("39 GiB of 270 GiB free"));
+        assert_eq!(node(1).free_disk().into_string(), "39 GiB free");
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{CrateName, Job, RecordedEvent, Timestamp, Token};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::event_details::details;
 use crate::event_sentence::{Names, event_sentence, is_first_publish, is_part_of_publish};
@@ -68,7 +68,7 @@ impl HistoryPage<'_> {
 }
 
 /// `all` are the events of the whole page.
-fn of_one_day(events: &[&ListedEvent], all: &[&RecordedEvent], now_ms: u64) -> Markup {
+fn of_one_day(events: &[&ListedEvent], all: &[&RecordedEvent], now_ms: u64) -> Html {
     let time_ms = events.first().map_or(now_ms, |event| event.recorded.time_ms);
     html! {
         h2 {
@@ -83,7 +83,7 @@ fn of_one_day(events: &[&ListedEvent], all: &[&RecordedEvent], now_ms: u64) -> M
 }
 
 impl ListedEvent {
-    fn render(&self, is_first_publish: bool) -> Markup {
+    fn render(&self, is_first_publish: bool) -> Html {
         let recorded = &self.recorded;
         let names = Names { krate: self.krate.as_ref(), revoked: self.revoked.as_ref() };
         let minutes = recorded.time_ms % DAY_MS / 60_000;

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{AccountEvent, Event, RecordedEvent, StorageEvent, Timestamp};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::addresses::encode_value;
 
@@ -136,7 +136,7 @@ impl HistoryFilter {
     }
 
     /// Returns links to recent days, which keep the rest of the filter. Without one, they lead to the changes of these days.
-    pub(super) fn periods(&self, now_ms: u64) -> Markup {
+    pub(super) fn periods(&self, now_ms: u64) -> Html {
         let chosen = [self.from.as_str(), self.to.as_str()];
         html! {
             nav.tabs aria-label="Period" {
@@ -165,7 +165,7 @@ impl HistoryFilter {
         }
     }
 
-    pub(super) fn form(&self) -> Markup {
+    pub(super) fn form(&self) -> Html {
         html! {
             form.line.filters action="/admin/history" {
                 label { "Author" input name="account" value=(self.account) autocapitalize="none" spellcheck="false"; }

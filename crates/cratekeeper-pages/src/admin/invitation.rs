@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::limits::LOGIN_CHARS_MAX;
 use cratekeeper_domain::{Access, Account, Login, Role, TeamName, TokenId, TokenText};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::moment::{day, until};
 use crate::refused_form::form_name;
@@ -20,7 +20,7 @@ pub struct NewInvitation {
 }
 
 impl NewInvitation {
-    pub(super) fn render(&self, frame: &Frame<'_>) -> Markup {
+    pub(super) fn render(&self, frame: &Frame<'_>) -> Html {
         let login = &self.login;
         // Browsers never send what follows the `#`, so neither logs nor previews of links get the secret.
         let link = format!("{}/invitation#{}", frame.public_url, self.text.as_str());
@@ -44,7 +44,7 @@ pub(crate) fn invitation_form(
     team: Option<&TeamName>,
     next: &TokenId,
     refused: &RefusedForm,
-) -> Markup {
+) -> Html {
     let typed = |field| refused.typed("invite", field);
     let role = typed("role").and_then(|role| Role::parse(role).ok());
     html! {
@@ -66,7 +66,7 @@ pub(crate) fn invitation_form(
 }
 
 /// A menu, or a field for the name if a menu would make the page too large.
-fn team_field(access: &Access, chosen: Option<&str>) -> Markup {
+fn team_field(access: &Access, chosen: Option<&str>) -> Html {
     let bytes: usize =
         access.teams.keys().map(|team| team.as_str().len() + "<option></option>".len()).sum();
     html! {
@@ -81,7 +81,7 @@ fn team_field(access: &Access, chosen: Option<&str>) -> Markup {
     }
 }
 
-pub(super) fn role_field(chosen: Role) -> Markup {
+pub(super) fn role_field(chosen: Role) -> Html {
     html! {
         select name="role" {
             @for role in [Role::Reader, Role::Publisher, Role::Admin] {
@@ -98,7 +98,7 @@ pub(super) fn invitation_of(
     next: &TokenId,
     refused: &RefusedForm,
     now_ms: u64,
-) -> Markup {
+) -> Html {
     html! {
         @if account.identity.is_none() && !account.disabled {
             (refused.reason("invite"))

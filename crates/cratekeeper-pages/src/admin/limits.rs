@@ -1,10 +1,11 @@
 //! `/admin/limits`: who can read which packages.
 
 use cratekeeper_domain::ReadingLimit;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::AccessTab;
 use crate::changes::{ask_first, notice};
+use crate::html_size::HtmlSize;
 use crate::krate::table;
 use crate::owners::first_owners;
 use crate::refused_form::form_name;
@@ -25,7 +26,7 @@ pub struct LimitsPage<'a> {
 impl LimitsPage<'_> {
     /// Returns the size of the row of a limit.
     pub fn bytes_of(limit: &ReadingLimit) -> usize {
-        row(limit).0.len()
+        row(limit).bytes()
     }
 
     pub fn render(&self, frame: &Frame<'_>) -> String {
@@ -58,7 +59,7 @@ impl LimitsPage<'_> {
         frame.document("Read permissions", &content)
     }
 
-    fn addition(&self) -> Markup {
+    fn addition(&self) -> Html {
         let typed = |field| self.refused.typed("limit", field);
         html! {
             (self.refused.reason("limit"))
@@ -76,7 +77,7 @@ impl LimitsPage<'_> {
     }
 }
 
-fn row(limit: &ReadingLimit) -> Markup {
+fn row(limit: &ReadingLimit) -> Html {
     let crates = limit.crates.as_str();
     let button =
         html! { button.danger name="crates" value=(crates) { "Remove the limit of " (crates) } };
@@ -93,7 +94,7 @@ fn row(limit: &ReadingLimit) -> Markup {
 }
 
 /// The field for the accounts and teams that can read a package.
-pub(crate) fn readers_field(readers: &str) -> Markup {
+pub(crate) fn readers_field(readers: &str) -> Html {
     html! {
         label {
             "Readers"

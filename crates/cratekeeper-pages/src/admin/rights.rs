@@ -6,7 +6,7 @@ use std::sync::Arc;
 use cratekeeper_domain::{
     Access, Account, Credential, Owner, PackageId, Role, Scope, Session, SessionId, SignInRules,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::addresses::package_page;
 use crate::krate::table;
@@ -96,7 +96,7 @@ impl<'a> Rights<'a> {
     }
 
     /// Returns a table with one row for each package. If pipelines use the account, each trusted pipeline has a row, too.
-    pub(super) fn table(&self, packages: &[PackageOwnership]) -> Markup {
+    pub(super) fn table(&self, packages: &[PackageOwnership]) -> Html {
         let columns = ["Package", "Read", "Publish", "Yank", "Settings", "Reason"];
         let rows = html! {
             @for package in packages {
@@ -106,7 +106,7 @@ impl<'a> Rights<'a> {
         table("Rights to packages", &columns, &rows)
     }
 
-    fn row(&self, package: &PackageOwnership, credential: &Credential, how: &str) -> Markup {
+    fn row(&self, package: &PackageOwnership, credential: &Credential, how: &str) -> Html {
         let rights = OF_A_PACKAGE.map(|(scope, _)| self.check(credential, scope, Some(package)));
         let [read, changes @ ..] = &rights;
         // Most packages can be read by everyone, so only a refusal needs a reason.

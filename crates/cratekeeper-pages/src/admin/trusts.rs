@@ -2,10 +2,11 @@
 
 use cratekeeper_domain::limits::LOGIN_CHARS_MAX;
 use cratekeeper_domain::{Scope, TrustedJobs};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::AccessTab;
 use crate::changes::notice;
+use crate::html_size::HtmlSize;
 use crate::pipelines::trust_item;
 use crate::refused_form::form_name;
 use crate::{Frame, Neighbors, RefusedForm};
@@ -26,7 +27,7 @@ pub struct TrustsPage<'a> {
 impl TrustsPage<'_> {
     /// Returns about how large the entry of a pipeline is.
     pub fn bytes_of(trusted: &TrustedJobs) -> usize {
-        trust_item(trusted, true, trusted.since_ms).0.len()
+        trust_item(trusted, true, trusted.since_ms).bytes()
     }
 
     pub fn render(&self, frame: &Frame<'_>) -> String {
@@ -60,7 +61,7 @@ impl TrustsPage<'_> {
         frame.document("Pipelines", &content)
     }
 
-    fn addition(&self) -> Markup {
+    fn addition(&self) -> Html {
         let typed = |field| self.refused.typed("trust", field);
         if self.issuers.is_empty() {
             return html! {
@@ -108,7 +109,7 @@ impl TrustsPage<'_> {
         }
     }
 
-    fn scopes(&self) -> Markup {
+    fn scopes(&self) -> Html {
         let failed = self.refused.typed("trust", "login").is_some();
         let is_chosen = |scope: Scope| {
             if failed {

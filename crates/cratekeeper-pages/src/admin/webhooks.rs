@@ -1,7 +1,7 @@
 //! `/admin/webhooks`: how far the receivers of events are, and why they get nothing.
 
 use cratekeeper_domain::words::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::changes::notice;
 use crate::moment::ago;
@@ -56,9 +56,9 @@ impl WebhooksPage<'_> {
         frame.document("Webhooks", &content)
     }
 
-    fn outcome(&self) -> Markup {
+    fn outcome(&self) -> Html {
         let Some((button, name)) = self.done.split_once(' ') else {
-            return Markup::default();
+            return Html::default();
         };
         let outcome = match button {
             "test" => " has accepted the test message.",
@@ -69,7 +69,7 @@ impl WebhooksPage<'_> {
 }
 
 impl WebhookRow {
-    fn render(&self, now_ms: u64) -> Markup {
+    fn render(&self, now_ms: u64) -> Html {
         html! {
             div {
                 strong { (self.name) } " " (self.state())
@@ -87,7 +87,7 @@ impl WebhookRow {
         }
     }
 
-    fn state(&self) -> Markup {
+    fn state(&self) -> Html {
         match &self.problem {
             _ if !self.has_begun => html! { span.badge { "not started" } },
             Some(_) => html! { span.badge.bad { "fails" } },
@@ -95,7 +95,7 @@ impl WebhookRow {
         }
     }
 
-    fn button(&self, name: &str, text: &str) -> Markup {
+    fn button(&self, name: &str, text: &str) -> Html {
         html! { button.small name=(name) value=(self.name) { (text) span.hidden { " (" (self.name) ")" } } }
     }
 }

@@ -1,7 +1,7 @@
 //! The filters of the page Problems.
 
 use cratekeeper_domain::{Format, Severity};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// An empty text selects everything.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -35,8 +35,8 @@ impl ProblemFilter {
         format!("/vulnerabilities?team={team}&severity={severity}&format={format}&kind={kind}&")
     }
 
-    pub(super) fn form(&self, teams: &[&str], formats: &[Format]) -> Markup {
-        let select = |label: &str, name: &str, options: Markup| {
+    pub(super) fn form(&self, teams: &[&str], formats: &[Format]) -> Html {
+        let select = |label: &str, name: &str, options: Html| {
             html! { label { (label) select name=(name) { option value="" { "All" } (options) } } }
         };
         html! {

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use cratekeeper_domain::words::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
+
+use crate::html_size::HtmlSize;
 
 /// Maximum size of the names in one notice, in bytes.
 const NAMES_BYTES_MAX: usize = 1_000;
@@ -24,17 +26,17 @@ pub struct Gaps {
 
 impl Gaps {
     /// Returns a card. Empty if there is no gap.
-    pub(super) fn card(&self) -> Markup {
+    pub(super) fn card(&self) -> Html {
         let gaps = html! { (self.malware()) (self.names()) };
         html! {
-            @if !gaps.0.is_empty() {
+            @if !gaps.is_empty() {
                 section.card #gaps { h2 { "Gaps in the protection" } ul { (gaps) } }
             }
         }
     }
 
     /// Says why builds can download known malware.
-    fn malware(&self) -> Markup {
+    fn malware(&self) -> Html {
         html! {
             @if self.lacks_osv {
                 li {
@@ -52,7 +54,7 @@ impl Gaps {
         }
     }
 
-    fn names(&self) -> Markup {
+    fn names(&self) -> Html {
         let first = self.unclaimed_packages.first().and_then(|it| it.split_once(':'));
         let (format, _) = first.unwrap_or_default();
         let beginning = match format {
@@ -89,7 +91,7 @@ impl Gaps {
     }
 }
 
-fn first_names<'a>(names: impl ExactSizeIterator<Item = &'a String>, others: &str) -> Markup {
+fn first_names<'a>(names: impl ExactSizeIterator<Item = &'a String>, others: &str) -> Html {
     let (total, mut bytes) = (names.len(), 0);
     let fitting = names.take_while(|name| {
         bytes += name.len();

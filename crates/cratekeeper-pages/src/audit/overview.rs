@@ -3,10 +3,11 @@
 use cratekeeper_api::audit_overview::{AuditOverview, PackageOverview};
 use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_domain::{Format, Owner, PackageId, Problem};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Gaps, ProblemFilter, foreign, gaps_card, severity_badge, verdict_badge};
 use crate::formats::tile;
+use crate::html_size::HtmlSize;
 use crate::krate::in_words;
 use crate::owners::first_owners;
 use crate::words::{sentence, short_release};
@@ -48,7 +49,7 @@ impl ProblemsPage<'_> {
             div.title-row { h1 { "Problems" } a.button href="/recall" { "Recall a version" } }
             p.lead {
                 "Malware, vulnerabilities and other problems of the releases in use."
-                @if !of_registry.0.is_empty() { " " a href="#registry" { "The registry itself needs attention, too." } }
+                @if !of_registry.is_empty() { " " a href="#registry" { "The registry itself needs attention, too." } }
             }
             div.pile.audit.start.start-problems {
                 (gaps_card(&Vec::from_iter(&self.overview.gaps), None))
@@ -67,7 +68,7 @@ impl ProblemsPage<'_> {
         frame.document("Problems", &content)
     }
 
-    fn packages(&self) -> Markup {
+    fn packages(&self) -> Html {
         let (overview, releases) = (self.overview, self.overview.releases);
         let unchecked = releases.not_completely_checked();
         html! {
@@ -91,7 +92,7 @@ impl ProblemsPage<'_> {
 }
 
 impl ProblemRow {
-    fn render(&self) -> Markup {
+    fn render(&self) -> Html {
         let (package, releases) = (&self.package, self.package.releases);
         html! {
             li {
@@ -110,7 +111,7 @@ impl ProblemRow {
         }
     }
 
-    fn details(&self) -> Markup {
+    fn details(&self) -> Html {
         let package = &self.package;
         let if_other = |release: &str| {
             html! { @if release != package.release { a href=(self.address(release)) { (short_release(release)) } ": " } }

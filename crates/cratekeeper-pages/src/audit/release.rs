@@ -2,7 +2,7 @@
 
 use cratekeeper_api::{AuditReport, Upgrade};
 use cratekeeper_domain::limits::REASON_CHARS_MAX;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{foreign, gaps_card, severity_badge};
 use crate::addresses::encode_value;
@@ -61,7 +61,7 @@ impl AuditPage<'_> {
         self.head.document(frame, PackageTab::Vulnerabilities, &body)
     }
 
-    fn table(&self, findings: usize) -> Markup {
+    fn table(&self, findings: usize) -> Html {
         let (address, current) = (self.address, |is_open: bool| is_open.then_some("true"));
         let rows = html! { @for row in self.rows { (self.row(row)) } };
         html! {
@@ -78,7 +78,7 @@ impl AuditPage<'_> {
         }
     }
 
-    fn row(&self, upgrade: &Upgrade) -> Markup {
+    fn row(&self, upgrade: &Upgrade) -> Html {
         let (package, (severity, fix)) = (&upgrade.package, upgrade.verdict());
         let more = upgrade.findings.len().saturating_sub(ADVISORIES_NAMED_MAX);
         let earlier = (self.audit.upgrades.iter()).take_while(|it| it.package != *package);
@@ -105,7 +105,7 @@ impl AuditPage<'_> {
         }
     }
 
-    fn form(&self, advisory: &str) -> Markup {
+    fn form(&self, advisory: &str) -> Html {
         let typed = |field| self.refused.typed("dismiss", field);
         html! {
             section.card #dismiss {
@@ -124,7 +124,7 @@ impl AuditPage<'_> {
     }
 
     /// Reports what the form has done. A mistyped ID must not look like a success.
-    fn outcome(&self) -> Markup {
+    fn outcome(&self) -> Html {
         let of_findings = self.audit.dismissed.iter().flat_map(|it| &it.dismissal);
         let mut applied = of_findings.chain(&self.audit.gaps_dismissal);
         let has_effect = applied.any(|it| it.advisory.eq_ignore_ascii_case(self.done));

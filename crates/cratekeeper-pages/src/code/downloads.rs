@@ -1,7 +1,7 @@
 //! The files of a version, which people can download here. Most of them use a client instead.
 
 use cratekeeper_domain::format_size;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::moment::ago;
 use crate::{Neighbors, VersionUrl, colors};
@@ -19,7 +19,7 @@ pub struct FileRow {
     pub can_be_opened: bool,
 }
 
-pub(super) fn card(url: &VersionUrl, files: &[FileRow], others: &Neighbors, now_ms: u64) -> Markup {
+pub(super) fn card(url: &VersionUrl, files: &[FileRow], others: &Neighbors, now_ms: u64) -> Html {
     html! {
         section.card.offered {
             h2 { "Download" }
@@ -66,7 +66,7 @@ mod tests {
             can_be_opened: true,
         };
         let url = VersionUrl::of_package(&id, "1.0+x");
-        let text = card(&url, &[file], &Neighbors::default(), Frame::EXAMPLE.now_ms).0;
+        let text = card(&url, &[file], &Neighbors::default(), Frame::EXAMPLE.now_ms).into_string();
         for part in [
             r#"href="/packages/pypi:acme-kit?version=1.0%2Bx&amp;download=acme_kit-1.0%2Bx-cp312"#,
             "?tab=files&amp;version=1.0%2Bx&amp;archive=acme_kit-1.0%2Bx-cp312",

@@ -1,7 +1,7 @@
 //! Says which archive of a version is compared. A wheel or a JAR can contain other code than the sources next to it.
 
 use cratekeeper_domain::words::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::address::DiffAddress;
 use super::fitting;
@@ -21,7 +21,7 @@ pub struct ComparedArchives {
 
 impl ComparedArchives {
     /// `versions` is the address of the comparison without an archive.
-    pub(super) fn notice(&self, versions: &DiffAddress) -> Markup {
+    pub(super) fn notice(&self, versions: &DiffAddress) -> Html {
         let link = |name: &String| html! { a href=(versions.in_archive(name).0) rel="nofollow" { (name) } };
         let (links, more) = fitting(self.others.iter().map(link).collect(), LINKS_BYTES_MAX);
         html! {

@@ -1,12 +1,12 @@
 //! What the authors say about the changes, in the changelog of the package.
 
 use cratekeeper_domain::{ChangedFile, FileDiff, is_changelog};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{News, VersionUrl};
 
 /// Shows the sections about the new versions. If the changelog has none, shows its new lines. `url` is that of the new version.
-pub(super) fn card(news: Option<&News>, files: &[ChangedFile], url: Option<&VersionUrl>) -> Markup {
+pub(super) fn card(news: Option<&News>, files: &[ChangedFile], url: Option<&VersionUrl>) -> Html {
     let mut changelogs = files.iter().filter(|file| is_changelog(&file.path));
     let added = || changelogs.find_map(|it| News::of_added_lines(&it.path, &added_lines(it), url));
     html! {

@@ -7,7 +7,7 @@ use cratekeeper_domain::{
     BuildFacts, ChangedFile, Dependency, DependencyKind, Format, Login, NeededPackage,
     PackageNeeds, format_size,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::address::DiffAddress;
 use super::fitting;
@@ -45,7 +45,7 @@ pub(super) fn needs(
     format: Format,
     here: &DiffAddress,
     frame: &Frame<'_>,
-) -> Markup {
+) -> Html {
     let (old, new) = (&before.facts, &after.facts);
     let (needed, manifest) = match format {
         Format::Crate => {
@@ -57,7 +57,7 @@ pub(super) fn needs(
             (rows, manifest_of(format))
         }
     };
-    let section = |title: &str, columns: &[&str], rows: Vec<Markup>| {
+    let section = |title: &str, columns: &[&str], rows: Vec<Html>| {
         let count = rows.len();
         let (rows, others) = fitting(rows, ROWS_BYTES_MAX);
         let more = html! { (grouped(others)) " more" };
@@ -93,7 +93,7 @@ pub(super) fn card(
     [before, after]: &[ComparedVersion; 2],
     files: &[ChangedFile],
     now_ms: u64,
-) -> Markup {
+) -> Html {
     let columns = ["Version", &before.version, &after.version];
     html! {
         section.card {
@@ -104,7 +104,7 @@ pub(super) fn card(
 }
 
 /// A row with the values of both versions.
-fn row(name: &Markup, before: &Markup, after: &Markup) -> Markup {
+fn row(name: &Html, before: &Html, after: &Html) -> Html {
     html! {
         tr {
             th scope="row" { (name) }
@@ -120,7 +120,7 @@ fn facts(
     after: &ComparedVersion,
     files: &[ChangedFile],
     now_ms: u64,
-) -> Markup {
+) -> Html {
     let (old, new) = (&before.facts, &after.facts);
     let published = |version: &ComparedVersion| {
         html! {
@@ -163,7 +163,7 @@ fn script_row(
     [old, new]: [Option<&str>; 2],
     files: &[ChangedFile],
     is_always_shown: bool,
-) -> Markup {
+) -> Html {
     let words = new.unwrap_or_default().split(|it| " ,;&|()'\"\\".contains(it));
     let paths: BTreeSet<&str> = words.map(|word| word.trim_start_matches("./")).collect();
     let is_named =
@@ -174,13 +174,13 @@ fn script_row(
     html! { @if is_always_shown || is_new || old != new { (row(&title, &text_or_none(old), &text_or_none(new))) } }
 }
 
-fn text_or_none(text: Option<&str>) -> Markup {
+fn text_or_none(text: Option<&str>) -> Html {
     let text = text.unwrap_or("none");
     let start = &text[..text.floor_char_boundary(FACT_BYTES_MAX)];
     html! { (colors::plain(start)) @if start.len() < text.len() { "…" } }
 }
 
-fn mark(is_new: bool, is_removed: bool) -> Markup {
+fn mark(is_new: bool, is_removed: bool) -> Html {
     html! {
         @if is_new { " " span.badge.good { "new" } }
         @if is_removed { " " span.badge.bad { "removed" } }
@@ -188,7 +188,7 @@ fn mark(is_new: bool, is_removed: bool) -> Markup {
 }
 
 /// Returns one row for each crate that is needed differently. A crate can be needed more than once, for example on two platforms.
-fn dependencies(before: &[Dependency], after: &[Dependency], frame: &Frame<'_>) -> Vec<Markup> {
+fn dependencies(before: &[Dependency], after: &[Dependency], frame: &Frame<'_>) -> Vec<Html> {
     let own_index = index_url(frame);
     let [before, after] = [before, after].map(|all| {
         let mut by_name = BTreeMap::<&str, Vec<&Dependency>>::new();
@@ -221,7 +221,7 @@ fn dependencies(before: &[Dependency], after: &[Dependency], frame: &Frame<'_>) 
 }
 
 /// The same for the other formats.
-fn packages(before: &[NeededPackage], after: &[NeededPackage]) -> Vec<Markup> {
+fn packages(before: &[NeededPackage], after: &[NeededPackage]) -> Vec<Html> {
     let mut by_name = BTreeMap::<&str, [BTreeSet<String>; 2]>::new();
     for (side, all) in [before, after].into_iter().enumerate() {
         for one in all {
@@ -239,7 +239,7 @@ fn packages(before: &[NeededPackage], after: &[NeededPackage]) -> Vec<Markup> {
 }
 
 /// Returns a row if the two versions need a package differently.
-fn needed_row(name: &str, [old, new]: &[BTreeSet<String>; 2]) -> Option<Markup> {
+fn needed_row(name: &str, [old, new]: &[BTreeSet<String>; 2]) -> Option<Html> {
     let text = |all: &BTreeSet<String>| {
         let all: Vec<&str> = all.iter().map(String::as_str).collect();
         colors::plain(&all.join("; "))
@@ -267,7 +267,7 @@ fn in_words(dependency: &Dependency, registry: Option<String>) -> String {
 fn features(
     before: &BTreeMap<String, Vec<String>>,
     after: &BTreeMap<String, Vec<String>>,
-) -> Vec<Markup> {
+) -> Vec<Html> {
     let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
     let none = Vec::new();
     let rows = names.into_iter().filter_map(|name| {
@@ -351,7 +351,7 @@ mod tests {
             },
         ];
         let rows = dependencies(&before, &after, &Frame::EXAMPLE).into_iter();
-        let rows: String = rows.map(|row| row.0).collect();
+        let rows: String = rows.map(|row| row.into_string()).collect();
         let cells = |name: &str, before: &str, after: &str| {
             format!(
                 r#"<tr><th scope="row">{name}</th><td data-column="from">{before}</td><td data-column="to">{after}</td></tr>"#
@@ -384,7 +384,7 @@ mod tests {
         let before = features_of(&[("default", &["std"]), ("old", &["a"]), ("std", &[])]);
         let after = features_of(&[("default", &["fire"]), ("fire", &[]), ("std", &[])]);
         let rows = features(&before, &after).into_iter();
-        let rows: String = rows.map(|row| row.0).collect();
+        let rows: String = rows.map(|row| row.into_string()).collect();
         let expected = [
             r#"<tr><th scope="row">default</th><td>also enables fire; no longer enables std</td></tr>"#,
             r#"<tr><th scope="row">fire <span class="badge good">new</span></th><td></td></tr>"#,
@@ -405,7 +405,7 @@ mod tests {
                 change: FileChange::Edited,
                 diff: FileDiff::Binary,
             };
-            facts(&version, &version, &[file], Frame::EXAMPLE.now_ms).0
+            facts(&version, &version, &[file], Frame::EXAMPLE.now_ms).into_string()
         };
         assert!(shown("setup.js").contains("new code"));
         assert!(shown("other.js").contains("Install script</th>"));
@@ -427,7 +427,7 @@ mod tests {
         };
         let shown = |old, new, files: &[ChangedFile]| {
             let (before, after) = (compared(old, "MIT"), compared(new, "Apache-2.0"));
-            facts(&before, &after, files, Frame::EXAMPLE.now_ms).0
+            facts(&before, &after, files, Frame::EXAMPLE.now_ms).into_string()
         };
         let badge = r#"Build script <span class="badge bad">new code</span>"#;
         let files = [script];

@@ -2,10 +2,11 @@
 
 use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_domain::{ChangedFile, FileChange, FileDiff, TextDiff};
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::address::DiffAddress;
 use crate::colors;
+use crate::html_size::HtmlSize;
 use crate::words::sentence;
 use crate::{Neighbors, VersionUrl};
 
@@ -15,7 +16,7 @@ pub(super) fn card(
     files: Result<&[ChangedFile], &str>,
     skipped: usize,
     bytes_max: usize,
-) -> Markup {
+) -> Html {
     let (totals, content) = match files {
         Err(why) => (
             None,
@@ -33,7 +34,7 @@ pub(super) fn card(
 }
 
 /// Lines are counted only if those of all text files are known.
-fn totals(files: &[ChangedFile]) -> Markup {
+fn totals(files: &[ChangedFile]) -> Html {
     let mut lines = files.iter().map(|file| match &file.diff {
         FileDiff::Text(diff) => Some((diff.added, diff.removed)),
         FileDiff::Binary => Some((0, 0)),
@@ -48,7 +49,7 @@ fn totals(files: &[ChangedFile]) -> Markup {
     }
 }
 
-fn line_counts(added: usize, removed: usize) -> Markup {
+fn line_counts(added: usize, removed: usize) -> Html {
     html! {
         @if added + removed > 0 {
             " " small { ins { "+" (grouped(added)) } " " del { "−" (grouped(removed)) } }
@@ -57,20 +58,20 @@ fn line_counts(added: usize, removed: usize) -> Markup {
 }
 
 /// Small diffs are in the list, as far as there is space, and the others have their own pages.
-fn list(here: &DiffAddress, files: &[ChangedFile], skipped: usize, bytes_max: usize) -> Markup {
+fn list(here: &DiffAddress, files: &[ChangedFile], skipped: usize, bytes_max: usize) -> Html {
     let rest = files.get(skipped..).unwrap_or_default();
     let (mut items, mut left) = (Vec::new(), bytes_max);
     for link in rest.iter().map(|file| list_item(file, here, false)) {
         // Each page has a file, even if its path is very long.
-        if left < link.0.len() && !items.is_empty() {
+        if left < link.bytes() && !items.is_empty() {
             break;
         }
-        left = left.saturating_sub(link.0.len());
+        left = left.saturating_sub(link.bytes());
         items.push(link);
     }
     for (item, file) in items.iter_mut().zip(rest) {
         let open = list_item(file, here, true);
-        let more = open.0.len().saturating_sub(item.0.len());
+        let more = open.bytes().saturating_sub(item.bytes());
         if more <= left {
             left -= more;
             *item = open;
@@ -88,7 +89,7 @@ fn list(here: &DiffAddress, files: &[ChangedFile], skipped: usize, bytes_max: us
 }
 
 /// Returns an item of the list, with a link to the diff or with the diff itself.
-fn list_item(file: &ChangedFile, here: &DiffAddress, has_diff: bool) -> Markup {
+fn list_item(file: &ChangedFile, here: &DiffAddress, has_diff: bool) -> Html {
     let diff = match &file.diff {
         FileDiff::Text(diff) if has_diff && !diff.lines.is_empty() => Some(diff),
         _ => None,
@@ -107,7 +108,7 @@ fn list_item(file: &ChangedFile, here: &DiffAddress, has_diff: bool) -> Markup {
     }
 }
 
-fn marks(file: &ChangedFile) -> Markup {
+fn marks(file: &ChangedFile) -> Html {
     html! {
         @match &file.change {
             FileChange::Added => { " " span.badge.good { "new" } }
@@ -127,7 +128,7 @@ fn marks(file: &ChangedFile) -> Markup {
 }
 
 /// Returns the content of the file's own page. `code` leads to both versions of the file.
-pub(super) fn page(file: &ChangedFile, path: &Markup, code: Option<&[VersionUrl; 2]>) -> Markup {
+pub(super) fn page(file: &ChangedFile, path: &Html, code: Option<&[VersionUrl; 2]>) -> Html {
     let paths = match &file.change {
         FileChange::Added => [None, Some(&file.path)],
         FileChange::Removed => [Some(&file.path), None],
@@ -151,7 +152,7 @@ pub(super) fn page(file: &ChangedFile, path: &Markup, code: Option<&[VersionUrl;
     }
 }
 
-fn file_diff(diff: &FileDiff) -> Markup {
+fn file_diff(diff: &FileDiff) -> Html {
     html! {
         @match diff {
             FileDiff::Text(diff) if diff.added + diff.removed == 0 => {
@@ -172,7 +173,7 @@ fn file_diff(diff: &FileDiff) -> Markup {
     }
 }
 
-fn text_diff(diff: &TextDiff) -> Markup {
+fn text_diff(diff: &TextDiff) -> Html {
     let mark = |line: &&str| line.bytes().next().unwrap_or_default();
     let lines: Vec<&str> = diff.lines.split_inclusive('\n').collect();
     let mut html = String::with_capacity(2 * diff.lines.len());
@@ -187,7 +188,7 @@ fn text_diff(diff: &TextDiff) -> Markup {
         colors::push(&mut html, None, &lines.concat());
         html.push_str(&format!("</{element}>"));
     }
-    html! { pre.diff tabindex="0" { code { (PreEscaped(html)) } } }
+    html! { pre.diff tabindex="0" { code { (Html::from_already_escaped(html)) } } }
 }
 
 #[cfg(test)]
@@ -198,7 +199,7 @@ mod tests {
 
     fn shown(files: &[ChangedFile], skipped: usize) -> String {
         let here = DiffAddress("1.0.0...1.1.0".to_owned());
-        card(&here, Ok(files), skipped, LIST_BYTES_MAX).0
+        card(&here, Ok(files), skipped, LIST_BYTES_MAX).into_string()
     }
 
     fn text(lines: &str) -> FileDiff {
@@ -219,7 +220,7 @@ mod tests {
     fn lines_are_marked_and_escaped() {
         let lines = "@@ -1,3 +1,3 @@\n <a>\n-b\n-c\n+\u{202e}d\n+@e\n";
         let file = file("a.rs", FileChange::Edited, text(lines));
-        let shown = page(&file, &Markup::default(), None).0;
+        let shown = page(&file, &Html::default(), None).into_string();
         let expected = "<code><b>@@ -1,3 +1,3 @@\n</b><span> &lt;a&gt;\n</span><del>-b\n-c\n</del>\
                         <ins>+<span class=\"c-hidden\">U+202E</span>d\n+@e\n</ins></code>";
         assert!(shown.contains(expected), "{shown}");

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::words::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::BAR_WIDTH;
 use crate::moment::day;
@@ -45,12 +45,12 @@ impl DownloadsLayer {
 }
 
 impl DownloadsChart {
-    pub(crate) fn render(&self) -> Markup {
+    pub(crate) fn render(&self) -> Html {
         self.render_by("version")
     }
 
     /// Returns the chart, what its colors mean, and the limits of both axes. Empty without downloads. `layers` says what they stand for.
-    pub(crate) fn render_by(&self, layers: &str) -> Markup {
+    pub(crate) fn render_by(&self, layers: &str) -> Html {
         let days = self.layers.iter().map(|layer| layer.days.len()).max();
         let totals: Vec<u64> = (0..days.unwrap_or_default())
             .map(|place| self.layers.iter().map(|layer| layer.on(place)).sum())
@@ -58,7 +58,7 @@ impl DownloadsChart {
         let last = totals.len().saturating_sub(1);
         let highest = (0..totals.len()).max_by_key(|place| totals[*place]);
         let Some(highest) = highest.filter(|place| totals[*place] > 0) else {
-            return Markup::default();
+            return Html::default();
         };
         let label = format!("Downloads on each of the last {} days, by {layers}", totals.len());
         let view = format!("0 0 {} {}", BAR_WIDTH * totals.len(), self.bottom());

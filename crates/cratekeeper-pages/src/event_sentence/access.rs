@@ -1,7 +1,7 @@
 //! Sentences for events about teams, trusted pipelines, reading limits and sessions.
 
 use cratekeeper_domain::{AccessEvent, Login, NameOwner, SessionEvent, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::by;
 use crate::addresses::{account, team as team_link};
@@ -10,7 +10,7 @@ use crate::owners::first_owners;
 /// Number of readers that a sentence names.
 const READERS_NAMED_MAX: usize = 5;
 
-pub(super) fn of_access(event: &AccessEvent, author: Option<&Login>) -> Markup {
+pub(super) fn of_access(event: &AccessEvent, author: Option<&Login>) -> Html {
     let by = by(author);
     match event {
         AccessEvent::TeamCreated { team } => {
@@ -72,7 +72,7 @@ pub(super) fn of_access(event: &AccessEvent, author: Option<&Login>) -> Markup {
 }
 
 /// `login` is the account of the session.
-pub(super) fn of_session(event: &SessionEvent, author: Option<&Login>, login: &str) -> Markup {
+pub(super) fn of_session(event: &SessionEvent, author: Option<&Login>, login: &str) -> Html {
     let own = author.is_some_and(|author| author.as_str() == login);
     match event {
         SessionEvent::SessionBegun { job: None, .. } => html! { (account(login)) " signed in" },

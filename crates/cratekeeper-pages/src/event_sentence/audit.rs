@@ -2,13 +2,13 @@
 
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{AuditEvent, Dismissal, FindingsEvent, Login, SbomEvent, Timestamp};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::by;
 use crate::addresses::account;
 use crate::words::short_release;
 
-pub(super) fn of_sbom(event: &SbomEvent, author: Option<&Login>, package: &Markup) -> Markup {
+pub(super) fn of_sbom(event: &SbomEvent, author: Option<&Login>, package: &Html) -> Html {
     let release = html! { (package) " " (short_release(event.release())) };
     match event {
         SbomEvent::Stored { list, .. } => html! {
@@ -20,7 +20,7 @@ pub(super) fn of_sbom(event: &SbomEvent, author: Option<&Login>, package: &Marku
     }
 }
 
-pub(super) fn of_audit(event: &AuditEvent, author: Option<&Login>) -> Markup {
+pub(super) fn of_audit(event: &AuditEvent, author: Option<&Login>) -> Html {
     match event {
         AuditEvent::EcosystemNamed { ecosystem } => html! {
             "The registry now reads the advisories of " (ecosystem.title())
@@ -36,7 +36,7 @@ pub(super) fn of_audit(event: &AuditEvent, author: Option<&Login>) -> Markup {
     }
 }
 
-pub(super) fn of_findings(FindingsEvent::FindingsReported(report): &FindingsEvent) -> Markup {
+pub(super) fn of_findings(FindingsEvent::FindingsReported(report): &FindingsEvent) -> Html {
     let packages = counted(report.packages.len(), "package");
     html! {
         @if let Some(subject) = &report.subject { (subject.advisory) " affects " (packages) }

@@ -4,18 +4,14 @@ use cratekeeper_domain::words::{and_more, counted, plural};
 use cratekeeper_domain::{
     ContentDigest, Day, ImageEvent, Login, Mark, Owner, OwnershipEvent, PackageEvent, Tag,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::by;
 use crate::moment::date;
 use crate::owners::owner;
 use crate::words::short_release;
 
-pub(super) fn of_ownership(
-    event: &OwnershipEvent,
-    author: Option<&Login>,
-    package: &Markup,
-) -> Markup {
+pub(super) fn of_ownership(event: &OwnershipEvent, author: Option<&Login>, package: &Html) -> Html {
     let by = by(author);
     let is_author = |owner: &Owner| author.is_some() && owner.login() == author;
     match event {
@@ -40,7 +36,7 @@ pub(super) fn of_ownership(
     }
 }
 
-pub(super) fn of_package(event: &PackageEvent, author: Option<&Login>, package: &Markup) -> Markup {
+pub(super) fn of_package(event: &PackageEvent, author: Option<&Login>, package: &Html) -> Html {
     let by = by(author);
     match event {
         PackageEvent::PackageCreated => html! { (by) " created " (package) },
@@ -105,7 +101,7 @@ pub(super) fn of_package(event: &PackageEvent, author: Option<&Login>, package: 
     }
 }
 
-pub(super) fn of_image(event: &ImageEvent, author: Option<&Login>, image: &Markup) -> Markup {
+pub(super) fn of_image(event: &ImageEvent, author: Option<&Login>, image: &Html) -> Html {
     let by = by(author);
     match event {
         ImageEvent::BlobAdded { .. } => html! { (by) " added a layer or file to " (image) },
@@ -143,12 +139,12 @@ pub(super) fn of_image(event: &ImageEvent, author: Option<&Login>, image: &Marku
     }
 }
 
-fn removal(rule: &str, package: &Markup, release: &str) -> Markup {
+fn removal(rule: &str, package: &Html, release: &str) -> Html {
     html! { "The retention rule “" (rule) "” removed " (package) " " (release) }
 }
 
 /// Returns `1.0.0-rc.1 and 12 more`.
-fn first_release(releases: &[String]) -> Markup {
+fn first_release(releases: &[String]) -> Html {
     html! {
         @if let [first, others @ ..] = releases { (and_more(short_release(first), others.len())) }
     }

@@ -1,11 +1,11 @@
 //! Sentences about events of public packages.
 
 use cratekeeper_domain::{Login, PublicEvent};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::by;
 
-pub(super) fn of_public(event: &PublicEvent, author: Option<&Login>, package: &Markup) -> Markup {
+pub(super) fn of_public(event: &PublicEvent, author: Option<&Login>, package: &Html) -> Html {
     match event {
         PublicEvent::PublicFileUsed { file } => html! {
             "A client downloaded the public package " (package) " " (file.version) " for the first time"

@@ -2,13 +2,13 @@
 
 use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_domain::{Day, Login, QuotaLevel, RunSummary, StorageEvent, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::by;
 use crate::addresses::team as team_link;
 use crate::moment::date;
 
-pub(super) fn of_storage(event: &StorageEvent, author: Option<&Login>) -> Markup {
+pub(super) fn of_storage(event: &StorageEvent, author: Option<&Login>) -> Html {
     match event {
         StorageEvent::RulesApplied { rules } if rules.rules.is_empty() => {
             html! { (by(author)) " removed all retention rules" }
@@ -29,7 +29,7 @@ pub(super) fn of_storage(event: &StorageEvent, author: Option<&Login>) -> Markup
 }
 
 /// Continues a sentence whose subject is the run.
-pub(crate) fn run_results(run: &RunSummary) -> Markup {
+pub(crate) fn run_results(run: &RunSummary) -> Html {
     html! {
         @if run.retired() == 0 { "removed nothing" }
         @else { "removed " (counted(run.retired(), "version")) " of " (counted(run.packages, "package")) ", with " (format_size(run.retired_bytes())) }

@@ -1,6 +1,6 @@
 //! The header of every page: the places that the visitor may open, the state of the cluster, and the account.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::Frame;
 use crate::rows::avatar;
@@ -43,7 +43,7 @@ impl Place {
         beginnings.any(|it| here.starts_with(it)).then_some("true")
     }
 
-    fn link(&self, here: &str) -> Markup {
+    fn link(&self, here: &str) -> Html {
         html! { a href=(self.address) aria-current=[self.mark(here)] { (self.name) } }
     }
 }
@@ -54,7 +54,7 @@ impl Frame<'_> {
         self.visitor.is_some_and(|visitor| visitor.admin)
     }
 
-    pub(super) fn header(&self, search: &Markup) -> Markup {
+    pub(super) fn header(&self, search: &Html) -> Html {
         html! {
             header.bar.full[self.administers()] {
                 a.brand href="/" { (self.registry) }
@@ -78,7 +78,7 @@ impl Frame<'_> {
     }
 
     /// Without a known state, this is only the link to the page that finds it out.
-    fn cluster_state(&self) -> Markup {
+    fn cluster_state(&self) -> Html {
         html! {
             a.health href=(CLUSTER.address) aria-current=[CLUSTER.mark(self.here)] {
                 @match self.cluster {
@@ -103,7 +103,7 @@ mod tests {
             cluster,
             ..Frame::EXAMPLE
         };
-        frame.header(&Markup::default()).into_string()
+        frame.header(&Html::default()).into_string()
     }
 
     #[test]
@@ -138,7 +138,7 @@ mod tests {
     fn only_a_registry_with_an_upstream_has_the_place_mirrors() {
         for has_mirrors in [false, true] {
             let frame = Frame { has_mirrors, ..Frame::EXAMPLE };
-            let html = frame.header(&Markup::default()).into_string();
+            let html = frame.header(&Html::default()).into_string();
             assert_eq!(html.contains(">Mirrors<"), has_mirrors);
         }
     }

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::Owner;
 use cratekeeper_domain::words::{counted, grouped, plural};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::rows;
 use crate::moment::ago;
@@ -35,7 +35,7 @@ pub struct OwnPackage {
 }
 
 impl OwnPackages {
-    pub(super) fn alarm(&self) -> Markup {
+    pub(super) fn alarm(&self) -> Html {
         html! {
             @if self.with_malware > 0 {
                 div.notice.bad.start-alarm {
@@ -46,7 +46,7 @@ impl OwnPackages {
         }
     }
 
-    pub(super) fn card(&self, frame: &Frame<'_>) -> Markup {
+    pub(super) fn card(&self, frame: &Frame<'_>) -> Html {
         let row = |package: &OwnPackage| Row {
             end: html! { span.end { (package.state(frame.now_ms)) } },
             ..package.listed.row()
@@ -72,12 +72,12 @@ impl OwnPackages {
     }
 }
 
-fn amount(count: usize) -> Markup {
+fn amount(count: usize) -> Html {
     html! { " " span.count { "(" (grouped(count)) ")" } }
 }
 
 impl OwnPackage {
-    fn state(&self, now_ms: u64) -> Markup {
+    fn state(&self, now_ms: u64) -> Html {
         if self.problems > 0 {
             return html! { a.state.warn href="/me/problems" { (counted(self.problems, "problem")) } };
         }
@@ -93,7 +93,7 @@ impl OwnPackage {
     }
 
     /// Returns something true about a package whose users are unknown.
-    fn fact(&self, now_ms: u64) -> Markup {
+    fn fact(&self, now_ms: u64) -> Html {
         html! {
             @if let Some(used) = self.listed.use_in_words() { (used) }
             @else if let Some(time_ms) = self.listed.time_ms { (ago(now_ms, time_ms)) }

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_domain::{VersionFacts, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::LoggedVersion;
 use crate::addresses::encode_value;
+use crate::html_size::HtmlSize;
 use crate::package::fact;
 use crate::package_list::{beginning, cut};
 use crate::setup::Install;
@@ -34,7 +35,7 @@ pub struct CrateAbout {
 }
 
 impl CrateAbout {
-    pub(crate) fn install(&self, frame: &Frame<'_>, setup: &Setup, head: &PackageHead) -> Markup {
+    pub(crate) fn install(&self, frame: &Frame<'_>, setup: &Setup, head: &PackageHead) -> Html {
         let version = self.facts.version.without_build();
         let install = Install::Crate {
             name: head.id.name(),
@@ -47,7 +48,7 @@ impl CrateAbout {
         setup.install(frame, &install)
     }
 
-    pub(crate) fn essentials(&self, head: &PackageHead) -> Markup {
+    pub(crate) fn essentials(&self, head: &PackageHead) -> Html {
         let facts = &self.facts;
         let rust = facts.rust_version.as_ref().map(|it| format!("Rust {it}"));
         html! {
@@ -61,7 +62,7 @@ impl CrateAbout {
         }
     }
 
-    pub(crate) fn facts(&self, frame: &Frame<'_>, head: &PackageHead) -> Markup {
+    pub(crate) fn facts(&self, frame: &Frame<'_>, head: &PackageHead) -> Html {
         let facts = &self.facts;
         let keywords = facts.keywords.iter().take(KEYWORDS_MAX);
         let keywords = keywords.filter(|keyword| keyword.len() <= NAME_BYTES_MAX);
@@ -88,7 +89,7 @@ impl CrateAbout {
         }
     }
 
-    fn features(&self, head: &PackageHead) -> Markup {
+    fn features(&self, head: &PackageHead) -> Html {
         let features = &self.facts.features;
         let defaults = enabled_by_default(features);
         let names = features.keys().filter(|name| *name != "default");
@@ -112,22 +113,22 @@ impl CrateAbout {
     }
 
     /// Lists what each feature enables. The list is closed at first, because some crates have hundreds of features.
-    fn all_features(&self, head: &PackageHead, names: &[&String]) -> Markup {
+    fn all_features(&self, head: &PackageHead, names: &[&String]) -> Html {
         let title = match names.len() {
             0..=FEATURES_FIRST => "What they enable".to_owned(),
             all => format!("All {all}, and what they enable"),
         };
         let enable_nothing = names.iter().all(|name| self.facts.features[*name].is_empty());
         if enable_nothing && names.len() <= FEATURES_FIRST {
-            return Markup::default();
+            return Html::default();
         }
         let mut bytes = 0;
         let items = names.iter().map(|name| self.feature(name));
         let fitting = items.take_while(|item| {
-            bytes += item.0.len();
+            bytes += item.bytes();
             bytes <= FEATURES_BYTES_MAX
         });
-        let items: Vec<Markup> = fitting.collect();
+        let items: Vec<Html> = fitting.collect();
         let hidden = names.len() - items.len();
         html! {
             details {
@@ -138,7 +139,7 @@ impl CrateAbout {
         }
     }
 
-    fn feature(&self, name: &str) -> Markup {
+    fn feature(&self, name: &str) -> Html {
         let enables = match self.facts.features[name].as_slice() {
             [] => "nothing else".to_owned(),
             others => beginning(&others.join(", ")),
@@ -154,7 +155,7 @@ impl CrateAbout {
 }
 
 /// Links to the crates with this keyword.
-fn keyword_link(keyword: &str) -> Markup {
+fn keyword_link(keyword: &str) -> Html {
     html! { a href={ "/search?q=keyword:" (encode_value(keyword)) } { (keyword) } }
 }
 

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Login, Mark};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::table;
 use crate::addresses::account;
@@ -80,7 +80,7 @@ impl CrateDownloadsPage {
         self.head.document(frame, PackageTab::Downloads, &body)
     }
 
-    fn table(&self, now_ms: u64) -> Markup {
+    fn table(&self, now_ms: u64) -> Html {
         let mut columns = vec!["Version", "Downloads", "By pipelines", "Last download"];
         if self.accounts == KnownAccounts::Shown {
             columns.push("Last downloaded by");
@@ -89,7 +89,7 @@ impl CrateDownloadsPage {
         table("Downloads by version", &columns, &rows)
     }
 
-    fn row(&self, row: &DownloadedVersion, now_ms: u64) -> Markup {
+    fn row(&self, row: &DownloadedVersion, now_ms: u64) -> Html {
         html! {
             tr {
                 th scope="row" { (version_with_state(&self.head, &row.version, row.mark)) }
@@ -101,7 +101,7 @@ impl CrateDownloadsPage {
         }
     }
 
-    fn explain_accounts(&self) -> Markup {
+    fn explain_accounts(&self) -> Html {
         html! {
             @match self.accounts {
                 KnownAccounts::Shown => p.footnote { "Only owners and administrators see accounts. The registry keeps them for 90 days." },
@@ -115,7 +115,7 @@ impl CrateDownloadsPage {
 }
 
 /// Names accounts with the day of their last download: `alice (today), bob (Nov 3, 2026)`. The list is closed after the first ones.
-fn accounts(row: &DownloadedVersion, now_ms: u64) -> Markup {
+fn accounts(row: &DownloadedVersion, now_ms: u64) -> Html {
     let (first, others) = row.accounts.split_at(row.accounts.len().min(ACCOUNTS_FIRST));
     let list = |accounts: &[(Login, u64)]| {
         html! {

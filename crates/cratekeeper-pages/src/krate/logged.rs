@@ -1,7 +1,7 @@
 //! The entry of a version in the version log, with the command that proves it.
 
 use cratekeeper_domain::words::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::Frame;
 use crate::setup::copyable;
@@ -26,7 +26,7 @@ pub struct LoggedVersion {
 
 impl LoggedVersion {
     /// Returns an entry for the facts next to the readme. Its details are closed at first.
-    pub(super) fn render(&self, frame: &Frame<'_>) -> Markup {
+    pub(super) fn render(&self, frame: &Frame<'_>) -> Html {
         let readable = |time: &str| time.replace('T', " ").replace('Z', " UTC");
         let imported = self.published.as_ref().map(|_| readable(&self.time));
         let published = self.published.as_ref().unwrap_or(&self.time);

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::words::{counted, plural};
 use cratekeeper_domain::{Fault, Problem};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::words::{named_rule, with_commas};
 
@@ -12,7 +12,7 @@ const PROBLEMS_SHOWN_MAX: usize = 5;
 const ADVISORIES_SHOWN_MAX: usize = 3;
 
 /// Names each problem, with the first version without it. Empty if there is none.
-pub(crate) fn problems_notice(problems: &[Problem], has_malware: bool) -> Markup {
+pub(crate) fn problems_notice(problems: &[Problem], has_malware: bool) -> Html {
     // Only the verdict and its tab know which advisories are dismissed.
     let is_open = |problem: &&Problem| match problem.fault {
         Fault::Malware(_) => has_malware,
@@ -30,7 +30,7 @@ pub(crate) fn problems_notice(problems: &[Problem], has_malware: bool) -> Markup
 }
 
 /// Names the dependency that has a problem, and explains it.
-pub(crate) fn in_words(problem: &Problem) -> Markup {
+pub(crate) fn in_words(problem: &Problem) -> Html {
     html! {
         @if let Some(needed) = &problem.dependency { code { (needed.name) " " (needed.requirement) } ": " }
         (explanation(problem))
@@ -38,7 +38,7 @@ pub(crate) fn in_words(problem: &Problem) -> Markup {
 }
 
 /// Explains a problem in one or two sentences.
-pub(crate) fn explanation(problem: &Problem) -> Markup {
+pub(crate) fn explanation(problem: &Problem) -> Html {
     html! {
         @match &problem.fault {
             Fault::Vulnerable(ids) => {
@@ -61,18 +61,18 @@ pub(crate) fn explanation(problem: &Problem) -> Markup {
 }
 
 /// Marks a version with each kind of problem that it has.
-pub(crate) fn version_marks(problems: &[Problem]) -> Markup {
+pub(crate) fn version_marks(problems: &[Problem]) -> Html {
     let is_itself = |it: &Problem| it.is_malware() && it.dependency.is_none();
     let words = if problems.iter().any(is_itself) { "malware" } else { "depends on malware" };
     marks_with(problems, words)
 }
 
 /// Marks what has these problems itself, such as a dependency.
-pub(crate) fn marks(problems: &[Problem]) -> Markup {
+pub(crate) fn marks(problems: &[Problem]) -> Html {
     marks_with(problems, "malware")
 }
 
-fn marks_with(problems: &[Problem], for_malware: &str) -> Markup {
+fn marks_with(problems: &[Problem], for_malware: &str) -> Html {
     let kind_of = |it: &Problem| {
         if it.is_malware() { "malware" } else { it.fault.kind() }
     };
@@ -88,7 +88,7 @@ fn marks_with(problems: &[Problem], for_malware: &str) -> Markup {
 }
 
 /// Links to an advisory. Databases of companies have no public pages.
-pub(crate) fn advisory(id: &str) -> Markup {
+pub(crate) fn advisory(id: &str) -> Html {
     html! {
         @if id.starts_with("RUSTSEC-") {
             a href={ "https://rustsec.org/advisories/" (id) ".html" } rel="nofollow noopener" { (id) }
@@ -98,7 +98,7 @@ pub(crate) fn advisory(id: &str) -> Markup {
     }
 }
 
-fn advisories(ids: &[String]) -> Markup {
+fn advisories(ids: &[String]) -> Html {
     let more = ids.len().saturating_sub(ADVISORIES_SHOWN_MAX);
     html! {
         (with_commas(ids.iter().take(ADVISORIES_SHOWN_MAX).map(|id| advisory(id))))
@@ -131,7 +131,7 @@ mod tests {
     #[test]
     fn the_notice_does_not_contradict_the_verdict() {
         let problems = [vulnerable(&["A-1"]), problem(Fault::Withdrawn)];
-        let text = problems_notice(&problems, false).0;
+        let text = problems_notice(&problems, false).into_string();
         assert!(text.contains("yanked") && !text.contains("A-1"), "{text}");
     }
 
@@ -172,8 +172,8 @@ mod tests {
         let text = problems_notice(&problems, true).into_string();
         let first = "<p><code>foo ^0.3</code>: The newest version that matches is <strong>malware</strong>. See A-2.";
         assert!(text.starts_with(first), "{text}");
-        assert!(version_marks(&problems).0.contains(">depends on malware<"));
-        assert_eq!(marks(&[malware]).0, r#" <span class="badge bad">malware</span>"#);
+        assert!(version_marks(&problems).into_string().contains(">depends on malware<"));
+        assert_eq!(marks(&[malware]).into_string(), r#" <span class="badge bad">malware</span>"#);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Format, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::MirrorsPage;
 use crate::addresses::encode_value;
@@ -37,7 +37,7 @@ pub struct CachedRow {
 }
 
 impl CachedPackages {
-    pub(super) fn card(&self, page: &MirrorsPage, now_ms: u64, onward: &Markup) -> Markup {
+    pub(super) fn card(&self, page: &MirrorsPage, now_ms: u64, onward: &Html) -> Html {
         let bytes = page.shown().iter().filter_map(|it| it.status.stored_bytes).sum();
         html! {
             section.card #cached {
@@ -63,7 +63,7 @@ impl CachedPackages {
         format!("{page}?tab=cached&name={search}&sort={order}")
     }
 
-    fn form(&self, address: &str) -> Markup {
+    fn form(&self, address: &str) -> Html {
         html! {
             div.choices {
                 form.line role="search" aria-label="Cached packages" action=(address) {
@@ -94,7 +94,7 @@ impl CachedRow {
             },
             name: html! { (cut(&self.name, NAME_BYTES_MAX)) },
             after: html! { span.version { (self.upstream) } },
-            text: Markup::default(),
+            text: Html::default(),
             end: html! {
                 span.end.cache {
                     span { @if self.bytes == 0 { "not stored" } @else { (format_size(self.bytes)) } }

@@ -4,7 +4,7 @@ use cratekeeper_api::Refusal;
 use cratekeeper_api::mirrored::denied_target;
 use cratekeeper_domain::Format;
 use cratekeeper_domain::words::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::MirrorsPage;
 use crate::formats::tile;
@@ -47,7 +47,7 @@ pub enum RefusalRemedy {
 }
 
 impl Refusals {
-    pub(super) fn card(&self, page: &MirrorsPage, now_ms: u64, onward: &Markup) -> Markup {
+    pub(super) fn card(&self, page: &MirrorsPage, now_ms: u64, onward: &Html) -> Html {
         let has_command = |row: &RefusalRow| matches!(row.remedy, RefusalRemedy::Command(_));
         let first = self.rows.iter().position(has_command);
         html! {
@@ -71,9 +71,9 @@ impl Refusals {
     }
 
     /// Only the first command is open, so that the list stays calm.
-    fn exception(&self, row: &RefusalRow, page: &MirrorsPage, is_open: bool) -> Markup {
+    fn exception(&self, row: &RefusalRow, page: &MirrorsPage, is_open: bool) -> Html {
         let RefusalRemedy::Command(command) = &row.remedy else {
-            return Markup::default();
+            return Html::default();
         };
         let caption = match self.contact.as_str() {
             _ if page.sees_details => "Replace TICKET with your reason",
@@ -90,7 +90,7 @@ impl Refusals {
 }
 
 impl RefusalRow {
-    fn about(&self, page: &MirrorsPage, now_ms: u64) -> Markup {
+    fn about(&self, page: &MirrorsPage, now_ms: u64) -> Html {
         let refusal = &self.refusal;
         html! {
             (tile(self.format))
@@ -109,7 +109,7 @@ impl RefusalRow {
         }
     }
 
-    fn badge(&self) -> Markup {
+    fn badge(&self) -> Html {
         html! {
             @match self.remedy {
                 RefusalRemedy::Malware => span.badge.bad.malware { "malware" },

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{AdvisoryKind, AdvisoryPattern, Condition, Effect, Login, Pattern, Rule};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::MirrorsPage;
 use crate::addresses::account;
@@ -46,7 +46,7 @@ pub enum RuleAuthor {
 }
 
 impl Rules {
-    pub(super) fn card(&self, page: &MirrorsPage, now_ms: u64, onward: &Markup) -> Markup {
+    pub(super) fn card(&self, page: &MirrorsPage, now_ms: u64, onward: &Html) -> Html {
         let columns: &[&str] = if page.sees_details {
             &["Rule", "Effect", "Author", "Reason", "Ends"]
         } else {
@@ -81,7 +81,7 @@ impl Rules {
 }
 
 impl RuleRow {
-    fn line(&self, sees_details: bool, now_ms: u64) -> Markup {
+    fn line(&self, sees_details: bool, now_ms: u64) -> Html {
         let rule = &self.rule;
         html! {
             tr {
@@ -113,7 +113,7 @@ impl RuleRow {
         Vec::from_iter(parts.chain(limit).chain(overridden)).join(", ")
     }
 
-    fn author(&self, now_ms: u64) -> Markup {
+    fn author(&self, now_ms: u64) -> Html {
         html! {
             @match &self.author {
                 RuleAuthor::BuiltIn => span.muted { "built in" },
@@ -127,7 +127,7 @@ impl RuleRow {
     }
 }
 
-fn effect(rule: &Rule) -> Markup {
+fn effect(rule: &Rule) -> Html {
     html! {
         @match rule.effect {
             _ if rule.watch => span.badge { "only watches" },

@@ -3,7 +3,7 @@
 use cratekeeper_api::{AdvisoryStatus, Upstream, UpstreamFailure};
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Format, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{MirrorsPage, mirrors_address};
 use crate::formats::tile;
@@ -26,12 +26,12 @@ pub struct UpstreamRow {
 }
 
 /// Says what needs attention. For all upstreams, this is one line, so that it does not displace the refusals.
-pub(super) fn warning(page: &MirrorsPage, now_ms: u64) -> Markup {
+pub(super) fn warning(page: &MirrorsPage, now_ms: u64) -> Html {
     if let Some(upstream) = &page.chosen {
         return upstream.warnings(now_ms);
     }
     let troubled = page.upstreams.iter().filter(|it| it.trouble(now_ms).is_some());
-    let links: Vec<Markup> = troubled.map(UpstreamRow::link).collect();
+    let links: Vec<Html> = troubled.map(UpstreamRow::link).collect();
     html! {
         @if !links.is_empty() {
             p.notice.warn { strong { "Needs attention: " } (with_commas(links)) "." }
@@ -39,7 +39,7 @@ pub(super) fn warning(page: &MirrorsPage, now_ms: u64) -> Markup {
     }
 }
 
-pub(super) fn card(upstreams: &[UpstreamRow], now_ms: u64) -> Markup {
+pub(super) fn card(upstreams: &[UpstreamRow], now_ms: u64) -> Html {
     let (idle, active): (Vec<_>, Vec<_>) = upstreams.iter().partition(|it| it.is_idle(now_ms));
     let links = idle.iter().map(|it| it.link());
     html! {
@@ -52,7 +52,7 @@ pub(super) fn card(upstreams: &[UpstreamRow], now_ms: u64) -> Markup {
 }
 
 impl UpstreamRow {
-    fn link(&self) -> Markup {
+    fn link(&self) -> Html {
         html! { a href=(mirrors_address(Some(&self.status.name))) { (self.status.name) } }
     }
 
@@ -95,7 +95,7 @@ impl UpstreamRow {
         worst.map(|(_, words)| words)
     }
 
-    fn state(&self, now_ms: u64) -> Markup {
+    fn state(&self, now_ms: u64) -> Html {
         html! {
             @if let Some(words) = self.trouble(now_ms) { span.state.warn { (words) } }
             @else if self.status.offline { "Offline" }
@@ -130,7 +130,7 @@ impl UpstreamRow {
         }
     }
 
-    fn warnings(&self, now_ms: u64) -> Markup {
+    fn warnings(&self, now_ms: u64) -> Html {
         html! {
             @if self.awaits_advisories() {
                 p.notice.warn { strong { "The advisories are not read yet." } " Until they are, builds get only versions that they have used here before." }
@@ -150,7 +150,7 @@ impl UpstreamRow {
         }
     }
 
-    pub(super) fn card(&self, now_ms: u64) -> Markup {
+    pub(super) fn card(&self, now_ms: u64) -> Html {
         let stored_bytes = self.status.stored_bytes.unwrap_or(0);
         html! {
             section.card #upstreams {
@@ -186,7 +186,7 @@ impl UpstreamRow {
         }
     }
 
-    fn about_advisories(&self, now_ms: u64) -> Markup {
+    fn about_advisories(&self, now_ms: u64) -> Html {
         html! {
             @match &self.status.advisories {
                 None => "None exist for this format",
@@ -204,7 +204,7 @@ fn headline(failure: &UpstreamFailure) -> &str {
     failure.reason.split(": ").next().unwrap_or_default()
 }
 
-fn explanation(failure: &UpstreamFailure) -> Markup {
+fn explanation(failure: &UpstreamFailure) -> Html {
     html! {
         p {
             @if let Some(subject) = &failure.subject { code { (cut(subject, ROW_BYTES_MAX)) } ": " }

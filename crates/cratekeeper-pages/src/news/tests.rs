@@ -119,12 +119,12 @@ fn the_card_is_safe_and_small_for_any_changelog() {
         linked,
     ] {
         let news = of("CHANGELOG.md", &format!("## 1.2.3\n{}", entries.replace("- <", "- a <")));
-        let text = card(&id, "1.2.3", Some("1.2.2"), Some(&news)).0;
+        let text = card(&id, "1.2.3", Some("1.2.2"), Some(&news)).into_string();
         assert!(text.len() < 4_000, "{} bytes", text.len());
         assert!(!text.contains("<script") && !text.contains("javascript:"));
         assert!(text.contains("More in the changelog") && text.contains("Compare with 1.2.2"));
     }
-    assert_eq!(card(&id, "1.2.3", None, None).0, "");
+    assert_eq!(card(&id, "1.2.3", None, None).into_string(), "");
 }
 
 #[test]

@@ -1,14 +1,14 @@
 //! The notice on the pages of a blocked image.
 
 use cratekeeper_domain::{ManifestBlock, PackageId};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::addresses::account;
 use crate::moment::ago;
 use crate::package_list::beginning;
 use crate::{Frame, recall};
 
-pub(super) fn notice(frame: &Frame<'_>, id: &PackageId, block: &ManifestBlock) -> Markup {
+pub(super) fn notice(frame: &Frame<'_>, id: &PackageId, block: &ManifestBlock) -> Html {
     let digest = block.digest.to_string();
     let address = recall::address_of(&id.to_string(), std::iter::once(digest.as_str()));
     html! {

@@ -1,7 +1,7 @@
 //! What the tables on the tabs of a package share.
 
 use cratekeeper_domain::Mark;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::PackageHead;
 use crate::addresses::version_page;
@@ -10,7 +10,7 @@ use crate::addresses::version_page;
 const REQUIREMENT_CHARS_MAX: usize = 80;
 
 /// Links to a version, and says whether it can be used.
-pub(crate) fn version_with_state(head: &PackageHead, version: &str, mark: Mark) -> Markup {
+pub(crate) fn version_with_state(head: &PackageHead, version: &str, mark: Mark) -> Html {
     html! {
         a.name href=(version_page(&head.id, version)) { (version) }
         @match mark {
@@ -22,12 +22,12 @@ pub(crate) fn version_with_state(head: &PackageHead, version: &str, mark: Mark) 
 }
 
 /// Shows the versions that a package accepts, as its format writes them.
-pub(super) fn requirement(versions: &str) -> Markup {
+pub(super) fn requirement(versions: &str) -> Html {
     html! { @if !versions.is_empty() { code { (shorten(versions, REQUIREMENT_CHARS_MAX)) } } }
 }
 
 /// Takes the place of a table without rows.
-pub(crate) fn nothing(message: &Markup) -> Markup {
+pub(crate) fn nothing(message: &Html) -> Html {
     html! { div.card.nothing { (message) } }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{ContentDigest, ImageContents, Login, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::cells::shorten;
 use super::{PackageHead, PackageTab};
@@ -77,7 +77,7 @@ impl ContentsPage {
     }
 
     /// A digest never gets other content, and that of a platform means only this one.
-    fn pull_command(&self, frame: &Frame<'_>) -> Markup {
+    fn pull_command(&self, frame: &Frame<'_>) -> Html {
         let address = format!("{}/{}@{}", frame.host(), self.head.id.name(), self.shown.digest);
         if is_runnable(self.shown.artifact_type.as_deref()) {
             copyable("Pull exactly this image", &format!("docker pull {address}"))
@@ -87,7 +87,7 @@ impl ContentsPage {
     }
 
     /// Lets the visitor choose a platform.
-    fn platforms(&self) -> Markup {
+    fn platforms(&self) -> Html {
         let page = self.head.address(PackageTab::Files, self.head.version());
         let rows = self.platforms.iter().map(|row| {
             let is_shown = row.digest == self.shown.digest;
@@ -105,7 +105,7 @@ impl ContentsPage {
         section("Platforms", &["Platform", "Size", "Digest"], rows.collect())
     }
 
-    fn layers(&self, contents: &ImageContents) -> Markup {
+    fn layers(&self, contents: &ImageContents) -> Html {
         let title =
             if is_runnable(self.shown.artifact_type.as_deref()) { "Layers" } else { "Files" };
         let rows = contents.layers.iter().map(|layer| {
@@ -114,7 +114,7 @@ impl ContentsPage {
         section(title, &["Content", "Size"], rows.collect())
     }
 
-    fn attachments(&self, now_ms: u64) -> Markup {
+    fn attachments(&self, now_ms: u64) -> Html {
         let rows = self.attachments.iter().map(|it| {
             html! {
                 tr {
@@ -134,7 +134,7 @@ impl ContentsPage {
     }
 }
 
-fn settings(contents: &ImageContents) -> Markup {
+fn settings(contents: &ImageContents) -> Html {
     html! {
         @if !contents.settings.is_empty() {
             section.card {
@@ -149,7 +149,7 @@ fn settings(contents: &ImageContents) -> Markup {
     }
 }
 
-fn pairs<'a>(title: &str, pairs: impl Iterator<Item = (&'a String, &'a String)>) -> Markup {
+fn pairs<'a>(title: &str, pairs: impl Iterator<Item = (&'a String, &'a String)>) -> Html {
     let rows = pairs.map(|(name, value)| {
         let shown = shorten(value, TEXT_CHARS_MAX);
         html! {
@@ -166,7 +166,7 @@ fn pairs<'a>(title: &str, pairs: impl Iterator<Item = (&'a String, &'a String)>)
 }
 
 /// Shows the first rows, as far as there is space for them.
-fn section(title: &str, columns: &[&str], rows: Vec<Markup>) -> Markup {
+fn section(title: &str, columns: &[&str], rows: Vec<Html>) -> Html {
     let (rows, others) = fitting(rows, LIST_BYTES_MAX);
     html! {
         @if !rows.is_empty() {

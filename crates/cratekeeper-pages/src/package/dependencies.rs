@@ -7,11 +7,12 @@ use cratekeeper_domain::{
     CRATES_IO, Dependency, DependencyKind, NeededPackage, PackageId, PackageNeeds, Problem,
     PublicId, UpstreamCrateId,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::cells::{nothing, requirement, shorten};
 use super::{PackageHead, PackageTab};
 use crate::addresses::package_page;
+use crate::html_size::HtmlSize;
 use crate::krate::{explanation, marks, table};
 use crate::{Frame, Neighbors};
 
@@ -106,7 +107,7 @@ impl DependenciesPage {
     }
 
     /// Shows dependencies of the same kind.
-    fn section(&self, rows: &[DependencyRow]) -> Markup {
+    fn section(&self, rows: &[DependencyRow]) -> Html {
         let title = match rows.first().map(|row| row.kind) {
             Some(DependencyKind::Build) => "Build dependencies",
             Some(DependencyKind::Dev) => "Development dependencies",
@@ -122,7 +123,7 @@ impl DependenciesPage {
     }
 
     /// Says what is not in the tables: the version of the language, and packages that are no longer needed.
-    fn notes(&self) -> Markup {
+    fn notes(&self) -> Html {
         let short = |text: &String| shorten(text, TEXT_CHARS_MAX);
         let mut notes = Vec::new();
         let language = self.needs.language.as_ref();
@@ -157,10 +158,10 @@ impl DependencyRow {
             (shorten(&need.condition, TEXT_CHARS_MAX)) (requirement(&need.versions))
             @if let Some(problem) = problem { (explanation(problem)) }
         };
-        300 + texts.0.len() + 2 * html! { (shorten(&need.name, TEXT_CHARS_MAX)) }.0.len()
+        300 + texts.bytes() + 2 * html! { (shorten(&need.name, TEXT_CHARS_MAX)) }.bytes()
     }
 
-    fn render(&self, previous: Option<(&String, &PackageNeeds)>) -> Markup {
+    fn render(&self, previous: Option<(&String, &PackageNeeds)>) -> Html {
         let name = shorten(&self.need.name, TEXT_CHARS_MAX);
         let (address, from) = match &self.source {
             DependencySource::Here(id) => (Some(package_page(id)), "this registry"),
@@ -193,7 +194,7 @@ impl DependencyRow {
 }
 
 /// Says whether a package is new, or which versions were required before.
-fn change(package: &NeededPackage, version: &str, before: &PackageNeeds) -> Markup {
+fn change(package: &NeededPackage, version: &str, before: &PackageNeeds) -> Html {
     let mut same = before.packages.iter().filter(|it| it.name == package.name);
     let old = same.clone().next();
     // A package can be required several times, under different conditions.

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{DependencyKind, Fit, Format, Owner, PackageId};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::cells::{nothing, requirement, shorten};
 use super::{PackageHead, PackageTab, Usage};
 use crate::addresses::package_page;
+use crate::html_size::HtmlSize;
 use crate::krate::table;
 use crate::owners::owner;
 use crate::words::with_commas;
@@ -91,7 +92,7 @@ impl DependentsPage {
         self.head.document(frame, PackageTab::Dependents, &body)
     }
 
-    fn summary(&self) -> Markup {
+    fn summary(&self) -> Html {
         let mut to_ask: Vec<(&Owner, &usize)> = self.to_ask.iter().collect();
         to_ask.sort_by_key(|(_, count)| Reverse(**count));
         let others = to_ask.len().saturating_sub(ASKED_MAX);
@@ -113,7 +114,7 @@ impl DependentsPage {
         }
     }
 
-    fn toolbar(&self) -> Markup {
+    fn toolbar(&self) -> Html {
         let id = &self.head.id;
         let Usage { total, behind, .. } = self.usage;
         let choice = |only_behind: bool, text: &str, count: usize| {
@@ -130,7 +131,7 @@ impl DependentsPage {
         }
     }
 
-    fn footnote(&self) -> Markup {
+    fn footnote(&self) -> Html {
         let format = self.head.id.format();
         html! {
             p.footnote {
@@ -149,7 +150,7 @@ impl DependentsPage {
     }
 }
 
-pub(crate) fn dependents_table(title: &str, dependents: &[DependentRow]) -> Markup {
+pub(crate) fn dependents_table(title: &str, dependents: &[DependentRow]) -> Html {
     let mut columns = vec!["Package", "Requires", "Gets", "Owners"];
     let has_counts = dependents.iter().any(|row| row.dependents > Some(0));
     columns.extend(has_counts.then_some("Used by"));
@@ -160,10 +161,10 @@ pub(crate) fn dependents_table(title: &str, dependents: &[DependentRow]) -> Mark
 impl DependentRow {
     /// Returns how many bytes the row needs on a page.
     pub fn bytes(&self) -> usize {
-        self.render(true).0.len()
+        self.render(true).bytes()
     }
 
-    fn render(&self, has_counts: bool) -> Markup {
+    fn render(&self, has_counts: bool) -> Html {
         let others = self.owners.len().saturating_sub(OWNERS_MAX);
         html! {
             tr {

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use cratekeeper_api::ReleaseVerdict;
 use cratekeeper_domain::{Format, Job, Login, ManifestBlock, Mark, Owner, PackageId, Problem};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{PackageTab, RuleRemoval, StorageNotices, block};
 use crate::Frame;
 use crate::audit::verdict_badge;
 use crate::formats::large_tile;
+use crate::html_size::HtmlSize;
 use crate::krate::{problems_notice, publisher};
 use crate::moment::ago;
 use crate::owners::first_owners;
@@ -79,7 +80,7 @@ pub struct ShownVersion {
 
 impl ShownVersion {
     /// Says that the version was imported. The name is no link, because an account of this registry with the same name can be someone else.
-    pub(super) fn origin(&self) -> Markup {
+    pub(super) fn origin(&self) -> Html {
         html! {
             @if let Some(name) = &self.old_publisher {
                 " in another registry"
@@ -135,7 +136,7 @@ impl PackageHead {
     }
 
     /// Returns the whole page, with `body` below the tabs.
-    pub(crate) fn document(&self, frame: &Frame<'_>, tab: PackageTab, body: &Markup) -> String {
+    pub(crate) fn document(&self, frame: &Frame<'_>, tab: PackageTab, body: &Html) -> String {
         let subject = match self.version().filter(|_| tab.is_about_version()) {
             Some(version) => format!("{} {version}", self.id.name()),
             None => self.id.name().to_owned(),
@@ -148,7 +149,7 @@ impl PackageHead {
     }
 
     /// Returns everything above the content of a page.
-    pub(crate) fn render(&self, frame: &Frame<'_>, tab: PackageTab) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame<'_>, tab: PackageTab) -> Html {
         html! {
             div.head.package {
                 (large_tile(self.id.format()))
@@ -169,9 +170,9 @@ impl PackageHead {
     }
 
     /// Shows the version. If there are others, they can be chosen.
-    fn version_menu(&self, current: PackageTab) -> Markup {
+    fn version_menu(&self, current: PackageTab) -> Html {
         let Some(shown) = self.version() else {
-            return Markup::default();
+            return Html::default();
         };
         if self.versions.unwrap_or(self.choice.len()) < 2 {
             return html! { span.version { (shown) } };
@@ -193,7 +194,7 @@ impl PackageHead {
     }
 
     /// Answers in one line who is responsible, and whether this is the version to take.
-    fn glance(&self, shown: &ShownVersion, now_ms: u64) -> Markup {
+    fn glance(&self, shown: &ShownVersion, now_ms: u64) -> Html {
         let current = match self.id.format() {
             Format::Image => "Newest tag: ",
             _ => "Current version: ",
@@ -225,7 +226,7 @@ impl PackageHead {
     }
 
     /// Warns above the command that installs the version.
-    fn warning(&self) -> Markup {
+    fn warning(&self) -> Html {
         let has_malware = self.verdict == Some(ReleaseVerdict::Malware);
         let text = html! {
             @if has_malware {
@@ -236,10 +237,10 @@ impl PackageHead {
             }
             (problems_notice(&self.problems, has_malware))
         };
-        html! { @if !text.0.is_empty() { div.notice.bad { (text) } } }
+        html! { @if !text.is_empty() { div.notice.bad { (text) } } }
     }
 
-    fn notices(&self, tab: PackageTab) -> Markup {
+    fn notices(&self, tab: PackageTab) -> Html {
         let format = self.id.format();
         html! {
             @if let Some(shown) = &self.shown {
@@ -267,11 +268,11 @@ impl PackageHead {
 
 impl ShownVersion {
     /// Says why clients cannot use the version, or must be careful with it.
-    fn notice(&self, format: Format, tab: PackageTab) -> Markup {
+    fn notice(&self, format: Format, tab: PackageTab) -> Html {
         let (version, message) = (&self.version, shortened(&self.message, tab));
         let reason = html! { @if !message.is_empty() { " Reason: " (message) } };
         match self.mark {
-            Mark::Usable if message.is_empty() => Markup::default(),
+            Mark::Usable if message.is_empty() => Html::default(),
             Mark::Usable => html! { p.notice.warn { strong { "Warning: " } (message) } },
             Mark::Yanked => html! {
                 p.notice.bad { "Version " (version) " is yanked. " (consequence(format)) (reason) }
@@ -339,7 +340,7 @@ mod tests {
     }
 
     fn render(head: &PackageHead) -> String {
-        head.document(&Frame::EXAMPLE, PackageTab::Overview, &Markup::default())
+        head.document(&Frame::EXAMPLE, PackageTab::Overview, &Html::default())
     }
 
     fn assert_has(head: &PackageHead, parts: &[&str]) {

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::{CrateName, Format, Job, RecordedEvent, Tag};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::cells::nothing;
 use super::{PackageHead, PackageTab};
 use crate::diff::fitting;
 use crate::event_sentence::{Names, event_sentence, is_first_publish, is_part_of_publish};
+use crate::html_size::HtmlSize;
 use crate::moment::minute;
 use crate::pipelines::run;
 use crate::{Frame, Neighbors};
@@ -47,7 +48,7 @@ impl PackageHistoryPage {
         let mut shown: Vec<&EventRow> = self.events.iter().collect();
         shown.retain(|event| !is_part_of_publish(&event.recorded, &all));
         let items = shown.iter().map(|event| self.item(event, &all));
-        let head_bytes = self.head.render(frame, PackageTab::History).0.len();
+        let head_bytes = self.head.render(frame, PackageTab::History).bytes();
         let space = CONTENT_BYTES_MAX - head_bytes.min(CONTENT_BYTES_MAX * 3 / 4);
         let (items, others) = fitting(items.collect(), space);
         let cut_after = shown[..items.len()].last().filter(|_| others > 0);
@@ -66,7 +67,7 @@ impl PackageHistoryPage {
         self.head.id.format() == Format::Crate
     }
 
-    fn item(&self, event: &EventRow, all: &[&RecordedEvent]) -> Markup {
+    fn item(&self, event: &EventRow, all: &[&RecordedEvent]) -> Html {
         let krate = CrateName::parse(self.head.id.name()).ok();
         let names = Names { krate: krate.as_ref().filter(|_| self.is_crate()), ..Names::default() };
         html! {

@@ -1,7 +1,7 @@
 //! What only the overview of an image, a chart or another artifact has: its newest tags, its platforms, and how it runs.
 
 use cratekeeper_domain::ContentDigest;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::overview::{fact, onward};
 use super::tags::tag_table;
@@ -31,9 +31,9 @@ pub struct ImageAbout {
 }
 
 impl ImageAbout {
-    pub(super) fn install(&self, frame: &Frame<'_>, setup: &Setup, head: &PackageHead) -> Markup {
+    pub(super) fn install(&self, frame: &Frame<'_>, setup: &Setup, head: &PackageHead) -> Html {
         let Some(shown) = self.shown.as_ref().filter(|it| !it.is_blocked) else {
-            return Markup::default();
+            return Html::default();
         };
         let install = Install::Image {
             name: head.id.name(),
@@ -45,7 +45,7 @@ impl ImageAbout {
     }
 
     /// Returns what takes the place of news and readme.
-    pub(super) fn story(&self, frame: &Frame<'_>, head: &PackageHead) -> Markup {
+    pub(super) fn story(&self, frame: &Frame<'_>, head: &PackageHead) -> Html {
         html! {
             section.card {
                 h2 { "Newest tags" }
@@ -56,7 +56,7 @@ impl ImageAbout {
         }
     }
 
-    fn inside(&self, shown: &TagRow) -> Markup {
+    fn inside(&self, shown: &TagRow) -> Html {
         let contents = format!("?tab=contents&tag={}", shown.tag);
         let others = self.platforms.len().saturating_sub(PLATFORMS_MAX);
         // The list of platforms contains that one.
@@ -90,7 +90,7 @@ impl ImageAbout {
         }
     }
 
-    pub(super) fn facts(&self, now_ms: u64) -> Markup {
+    pub(super) fn facts(&self, now_ms: u64) -> Html {
         html! {
             @if let Some(shown) = &self.shown {
                 (fact("Size", Some(&shown.size())))
@@ -101,9 +101,9 @@ impl ImageAbout {
     }
 
     /// Returns the form that removes the shown tag, if the visitor may do that.
-    pub(super) fn removal(&self, head: &PackageHead) -> Markup {
+    pub(super) fn removal(&self, head: &PackageHead) -> Html {
         let Some(shown) = self.shown.as_ref().filter(|_| self.may_remove) else {
-            return Markup::default();
+            return Html::default();
         };
         let action = format!("Remove the tag {}", shown.tag);
         let button = html! { button.small.danger name="remove" value=(shown.tag) { (action) } };

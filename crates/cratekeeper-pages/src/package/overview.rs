@@ -1,10 +1,11 @@
 //! The first tab of every package: what is new, the readme, how to install it, whom to ask, who uses it, and facts.
 
 use cratekeeper_domain::{Format, Mark, NeededPackage, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{ImageAbout, PackageHead, PackageTab};
 use crate::changes::removal_form;
+use crate::html_size::HtmlSize;
 use crate::moment::ago;
 use crate::package_list::beginning;
 use crate::setup::{Install, setup_address};
@@ -75,12 +76,12 @@ impl OverviewPage {
         self.head.document(frame, PackageTab::Overview, &body)
     }
 
-    fn install(&self, frame: &Frame<'_>) -> Markup {
+    fn install(&self, frame: &Frame<'_>) -> Html {
         let head = &self.head;
         // Most clients can install neither yanked nor removed versions.
         let usable = head.shown.as_ref().filter(|it| it.mark == Mark::Usable);
         match (usable, &self.details) {
-            (None, _) => Markup::default(),
+            (None, _) => Html::default(),
             (Some(_), FormatDetails::Crate(krate)) => krate.install(frame, &self.setup, head),
             (Some(_), FormatDetails::Image(image)) => image.install(frame, &self.setup, head),
             (Some(shown), FormatDetails::File(file)) => {
@@ -95,7 +96,7 @@ impl OverviewPage {
     }
 
     /// Returns the wide column.
-    fn story(&self, frame: &Frame<'_>) -> Markup {
+    fn story(&self, frame: &Frame<'_>) -> Html {
         let head = &self.head;
         if let FormatDetails::Image(image) = &self.details {
             return image.story(frame, head);
@@ -128,7 +129,7 @@ impl OverviewPage {
         }
     }
 
-    fn files(&self, version: &str, files: &[(String, u64)]) -> Markup {
+    fn files(&self, version: &str, files: &[(String, u64)]) -> Html {
         let url = VersionUrl::of_package(&self.head.id, version);
         html! {
             @if !files.is_empty() {
@@ -145,7 +146,7 @@ impl OverviewPage {
         }
     }
 
-    fn newest_versions(&self, now_ms: u64) -> Markup {
+    fn newest_versions(&self, now_ms: u64) -> Html {
         let head = &self.head;
         html! {
             @if !head.choice.is_empty() {
@@ -165,7 +166,7 @@ impl OverviewPage {
         }
     }
 
-    fn needs(&self, needs: &[NeededPackage]) -> Markup {
+    fn needs(&self, needs: &[NeededPackage]) -> Html {
         html! {
             @if !needs.is_empty() {
                 section.card {
@@ -181,7 +182,7 @@ impl OverviewPage {
         }
     }
 
-    fn essentials(&self) -> Markup {
+    fn essentials(&self) -> Html {
         essentials(&html! {
             (fact("License", self.license.as_deref()))
             @match &self.details {
@@ -193,7 +194,7 @@ impl OverviewPage {
         })
     }
 
-    fn facts(&self, frame: &Frame<'_>) -> Markup {
+    fn facts(&self, frame: &Frame<'_>) -> Html {
         let links = self.links.iter().filter(|(name, address)| match *name {
             "Documentation" => Some(address) != self.head.documentation.as_ref(),
             name => name != "Repository",
@@ -211,7 +212,7 @@ impl OverviewPage {
     }
 
     /// Returns what owners and administrators can do.
-    fn manage(&self, frame: &Frame<'_>) -> Markup {
+    fn manage(&self, frame: &Frame<'_>) -> Html {
         let head = &self.head;
         let removal = match (&self.details, head.version()) {
             (FormatDetails::Image(image), _) => image.removal(head),
@@ -224,10 +225,10 @@ impl OverviewPage {
                     head.storage.keep.is_some(),
                 )
             }
-            _ => Markup::default(),
+            _ => Html::default(),
         };
         html! {
-            @if head.manages || !removal.0.is_empty() {
+            @if head.manages || !removal.is_empty() {
                 section.card {
                     h2 { "Manage" }
                     @if head.manages {
@@ -242,22 +243,22 @@ impl OverviewPage {
 }
 
 /// Returns the facts that visitors look for first. They stand above all cards, which can have any height.
-pub(crate) fn essentials(facts: &Markup) -> Markup {
-    html! { @if !facts.0.is_empty() { dl.essentials { (facts) } } }
+pub(crate) fn essentials(facts: &Html) -> Html {
+    html! { @if !facts.is_empty() { dl.essentials { (facts) } } }
 }
 
 /// Returns a line of the facts. It is empty if there is no value.
-pub(crate) fn fact(name: &str, value: Option<&str>) -> Markup {
+pub(crate) fn fact(name: &str, value: Option<&str>) -> Html {
     html! { @if let Some(value) = value.filter(|it| !it.is_empty()) { div { dt { (name) } dd { (beginning(value)) } } } }
 }
 
 /// Returns a line of the facts that leads to another site.
-pub(crate) fn link_fact(name: &str, address: &str) -> Markup {
+pub(crate) fn link_fact(name: &str, address: &str) -> Html {
     html! { div { dt { (name) } dd.address { a href=(address) rel="nofollow noopener" { (beginning(without_scheme(address))) } } } }
 }
 
 /// Returns the link at the end of a card.
-pub(crate) fn onward(address: &str, text: &str) -> Markup {
+pub(crate) fn onward(address: &str, text: &str) -> Html {
     html! { p.onward { a href=(address) { (text) } } }
 }
 

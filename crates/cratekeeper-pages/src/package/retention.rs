@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::{Day, Keep, Retirement};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{PackageHead, PackageTab};
 use crate::addresses::{account, encode_value};
@@ -37,7 +37,7 @@ pub struct RuleRemoval {
 }
 
 impl PackageHead {
-    pub(super) fn storage_notices(&self, frame: &Frame<'_>, tab: PackageTab) -> Markup {
+    pub(super) fn storage_notices(&self, frame: &Frame<'_>, tab: PackageTab) -> Html {
         let notices = &self.storage;
         let shown = self.version().filter(|_| tab == PackageTab::Overview);
         let due = shown.and_then(|version| notices.due.get_key_value(version));
@@ -63,7 +63,7 @@ impl PackageHead {
     }
 
     /// Says which rule has removed a version, and when.
-    pub(super) fn removal_notice(&self, version: &str, removal: &RuleRemoval) -> Markup {
+    pub(super) fn removal_notice(&self, version: &str, removal: &RuleRemoval) -> Html {
         let retirement = &removal.retirement;
         html! {
             p.notice.bad {
@@ -75,7 +75,7 @@ impl PackageHead {
     }
 
     /// Marks a version or a tag that goes soon.
-    pub(super) fn due_badge(&self, version: &str) -> Markup {
+    pub(super) fn due_badge(&self, version: &str) -> Html {
         html! { @if let Some((on, _)) = self.storage.due.get(version) { " " span.badge.warn { "will be deleted " (date(Day(*on))) } } }
     }
 
@@ -85,6 +85,6 @@ impl PackageHead {
     }
 }
 
-pub(super) fn keeper(keep: &Keep) -> Markup {
+pub(super) fn keeper(keep: &Keep) -> Html {
     html! { @if let Some(login) = &keep.kept_by { (account(login.as_str())) } @else { "an owner" } }
 }

@@ -4,7 +4,7 @@ use cratekeeper_api::UsageLine;
 use cratekeeper_domain::limits::{FORECAST_DAYS, REASON_CHARS_MAX};
 use cratekeeper_domain::words::{grouped, plural};
 use cratekeeper_domain::{Day, Format, Keep, RetentionRule, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::retention::keeper;
 use super::{PackageHead, PackageTab};
@@ -137,9 +137,9 @@ impl PackageStoragePage {
     }
 
     /// Says what the visitor has just changed.
-    fn confirmation(&self) -> Markup {
+    fn confirmation(&self) -> Html {
         let Some((change, release)) = &self.done else {
-            return Markup::default();
+            return Html::default();
         };
         let name = beginning(short_release(release));
         let message = match change.as_str() {
@@ -150,12 +150,12 @@ impl PackageStoragePage {
             "remove" => {
                 html! { strong { (plural(release.parse::<u64>().unwrap_or_default(), "image is", "images are")) " removed." } }
             }
-            _ => return Markup::default(),
+            _ => return Html::default(),
         };
         notice(&message, None)
     }
 
-    fn summary(&self, usage: &UsageLine, frame: &Frame<'_>) -> Markup {
+    fn summary(&self, usage: &UsageLine, frame: &Frame<'_>) -> Html {
         html! {
             section.card {
                 h2.hidden { "Size" }
@@ -167,7 +167,7 @@ impl PackageStoragePage {
         }
     }
 
-    fn releases(&self) -> Markup {
+    fn releases(&self) -> Html {
         let Some(counts) = self.counts else {
             return html! { p.notice.warn role="status" { (MARKS_UNKNOWN) } };
         };
@@ -217,7 +217,7 @@ impl PackageStoragePage {
         self.may_change() && self.is_image() && !ReleaseList::Kept.contains(row)
     }
 
-    fn row(&self, row: &ReleaseRow) -> Markup {
+    fn row(&self, row: &ReleaseRow) -> Html {
         html! {
             tr {
                 th scope="row" {
@@ -245,7 +245,7 @@ impl PackageStoragePage {
         }
     }
 
-    fn link(&self, row: &ReleaseRow) -> Markup {
+    fn link(&self, row: &ReleaseRow) -> Html {
         let release = encode_value(&row.release);
         if !self.is_image() {
             return html! { a.name href={ "?version=" (release) } { (row.release) } };
@@ -258,7 +258,7 @@ impl PackageStoragePage {
         }
     }
 
-    fn removal_form(&self) -> Markup {
+    fn removal_form(&self) -> Html {
         let button = html! { button.danger { "Remove permanently" } };
         let consequence = "No one can pull them any more, not even by their digests. Their platforms and signatures are removed, too. \
                            You cannot undo this. The space is free some days later, because backups can still need it.";
@@ -271,7 +271,7 @@ impl PackageStoragePage {
         }
     }
 
-    fn keep_form(&self) -> Markup {
+    fn keep_form(&self) -> Html {
         let release = self.refused.typed("keep", "release").or(self.to_keep.as_deref());
         html! {
             section.card #keep {
@@ -315,7 +315,7 @@ impl ReleaseRow {
         self.tags.first().map_or(short_release(&self.release), String::as_str)
     }
 
-    fn action(&self) -> Markup {
+    fn action(&self) -> Html {
         html! {
             @if let ReleaseStatus::Kept(release, _) = &self.status {
                 button.small name="release" value=(release) aria-label={ "Stop keeping " (self.name()) } { "Stop keeping" }

@@ -1,7 +1,7 @@
 //! The tabs of a package: which ones it has, their names and their addresses.
 
 use cratekeeper_domain::{ContentDigest, Format};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::PackageHead;
 use crate::addresses::{encode_value, package_page};
@@ -119,7 +119,7 @@ impl PackageHead {
     }
 
     /// Returns a row with the main tabs and the open one, and a menu with the others. On phones, the row is shorter.
-    pub(super) fn tabs(&self, current: PackageTab) -> Markup {
+    pub(super) fn tabs(&self, current: PackageTab) -> Html {
         let all = PackageTab::ALL.into_iter().filter(|tab| *tab == current || self.has(*tab));
         let (row, menu): (Vec<_>, Vec<_>) = all.partition(|tab| *tab < PackageTab::Changes);
         let links = |tabs: &[PackageTab]| html! { @for tab in tabs { (self.link(*tab, current)) } };
@@ -152,7 +152,7 @@ impl PackageHead {
         }
     }
 
-    fn link(&self, tab: PackageTab, current: PackageTab) -> Markup {
+    fn link(&self, tab: PackageTab, current: PackageTab) -> Html {
         let count = match tab {
             PackageTab::Versions => self.versions,
             PackageTab::Dependencies => self.dependencies,

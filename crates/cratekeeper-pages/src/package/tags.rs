@@ -2,11 +2,12 @@
 
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{ContentDigest, Job, Login, Tag, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{PackageHead, PackageTab};
 use crate::addresses::account;
 use crate::changes::notice;
+use crate::html_size::HtmlSize;
 use crate::krate::table;
 use crate::moment::{ago, day_of};
 use crate::pipelines::run;
@@ -95,26 +96,26 @@ impl TagsPage {
 
     /// Returns the tags for which there is space, and at least one.
     fn fitting(&self, frame: &Frame<'_>) -> &[TagRow] {
-        let mut bytes = self.head.render(frame, PackageTab::Versions).0.len();
+        let mut bytes = self.head.render(frame, PackageTab::Versions).bytes();
         let first_left_out = self.tags.iter().position(|row| {
-            bytes += row.render(&self.head, frame.now_ms).0.len();
+            bytes += row.render(&self.head, frame.now_ms).bytes();
             bytes > CONTENT_BYTES_MAX
         });
         &self.tags[..first_left_out.map_or(self.tags.len(), |place| place.max(1))]
     }
 
-    fn removal_notice(&self, tag: &Tag) -> Markup {
+    fn removal_notice(&self, tag: &Tag) -> Html {
         let message = html! {
             strong { "The tag " (tag) " is removed." } " Its content can still be pulled by its digest. "
             a href="?tab=storage&show=all" { "Remove that, too" }
         };
         let undo = html! { button name="restore" value=(tag) { "Undo" } };
-        notice(&message, Some(&undo).filter(|_| self.may_restore))
+        notice(&message, self.may_restore.then_some(&undo))
     }
 }
 
 /// Lists tags, or says why there are none.
-pub(super) fn tag_table(frame: &Frame<'_>, head: &PackageHead, tags: &[TagRow]) -> Markup {
+pub(super) fn tag_table(frame: &Frame<'_>, head: &PackageHead, tags: &[TagRow]) -> Html {
     if head.shown.is_none() && tags.is_empty() {
         let push = format!("docker push {}/{}:TAG", frame.host(), head.id.name());
         return html! {
@@ -131,7 +132,7 @@ pub(super) fn tag_table(frame: &Frame<'_>, head: &PackageHead, tags: &[TagRow]) 
 }
 
 impl TagRow {
-    fn render(&self, head: &PackageHead, now_ms: u64) -> Markup {
+    fn render(&self, head: &PackageHead, now_ms: u64) -> Html {
         html! {
             tr {
                 th scope="row" {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use cratekeeper_domain::words::{and_more, counted};
 use cratekeeper_domain::{DependencyKind, Fit, Format, PackageId};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{DependentRow, dependents_address, onward};
 
@@ -83,7 +83,7 @@ impl Usage {
     }
 
     /// Returns the card for the overview of a package.
-    pub(crate) fn card(&self, id: &PackageId) -> Markup {
+    pub(crate) fn card(&self, id: &PackageId) -> Html {
         let (listed, link) = match self.behind {
             0 => (self.total, "See who uses it"),
             behind => (behind, "See whom to ask"),
@@ -154,7 +154,7 @@ impl Usage {
     }
 
     /// Draws how many dependents get which versions. The list below the bar says the same in words.
-    pub(super) fn bar(&self) -> Markup {
+    pub(super) fn bar(&self) -> Html {
         let parts = self.parts();
         let mut before = 0;
         let percent = |count: usize| format!("{:.1}%", 100.0 * count as f64 / self.total as f64);
@@ -212,6 +212,7 @@ fn numbers(name: &str) -> Vec<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::html_size::HtmlSize;
 
     /// Each word is the line of a dependent that is behind, or `new`, `later`, `none` or `?`.
     fn usage(fits: &str) -> Usage {
@@ -281,6 +282,6 @@ mod tests {
         }
         let many = Usage::not_compared(120).card(&id).into_string();
         assert!(many.contains("Used by 120 crates") && !many.contains("svg"));
-        assert!(usage("").card(&id).0.is_empty());
+        assert!(usage("").card(&id).is_empty());
     }
 }

@@ -1,7 +1,7 @@
 //! The versions of a crate or a file package. Owners yank them here.
 
 use cratekeeper_domain::{Mark, Problem, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::cells::{shorten, version_with_state};
 use super::{PackageHead, PackageTab, ShownVersion, consequence};
@@ -63,10 +63,10 @@ impl VersionsPage {
     }
 
     /// Says what the visitor has just changed, and offers to undo it.
-    fn yank_notice(&self, version: &str, mark: Mark) -> Markup {
+    fn yank_notice(&self, version: &str, mark: Mark) -> Html {
         let (message, undo) = match mark {
             // The table already says what was removed, and no one can undo that.
-            Mark::Removed => return Markup::default(),
+            Mark::Removed => return Html::default(),
             Mark::Usable => (
                 html! { strong { (version) " is not yanked any more." } },
                 html! { button name="yank" value=(version) { "Undo" } },
@@ -86,7 +86,7 @@ impl VersionsPage {
         notice(&message, Some(&undo))
     }
 
-    fn row(&self, row: &VersionRow, has_rust: bool, now_ms: u64) -> Markup {
+    fn row(&self, row: &VersionRow, has_rust: bool, now_ms: u64) -> Html {
         let (about, version) = (&row.about, &row.about.version);
         html! {
             tr {
@@ -124,11 +124,11 @@ impl VersionRow {
     /// The page of a version has its whole message.
     pub const MESSAGE_CHARS_MAX: usize = 120;
 
-    fn change(&self) -> Markup {
+    fn change(&self) -> Html {
         let (field, text) = match self.about.mark {
             Mark::Usable => ("yank", "Yank"),
             Mark::Yanked => ("unyank", "Unyank"),
-            Mark::Removed => return Markup::default(),
+            Mark::Removed => return Html::default(),
         };
         html! {
             button.quiet name=(field) value=(self.about.version) aria-label={ (text) " " (self.about.version) } { (text) }

@@ -1,6 +1,6 @@
 //! Short forms of names and descriptions, in which the searched words are marked.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Descriptions can be much longer than a page.
 const DESCRIPTION_BYTES_MAX: usize = 250;
@@ -43,16 +43,16 @@ impl Marks {
     }
 
     /// A search finds words in any part of a name.
-    pub(super) fn in_name(&self, name: &str) -> Markup {
+    pub(super) fn in_name(&self, name: &str) -> Html {
         self.mark(name, |_| true)
     }
 
     /// In other texts, it only finds the beginnings of words.
-    pub(super) fn in_text(&self, text: &str) -> Markup {
+    pub(super) fn in_text(&self, text: &str) -> Html {
         self.mark(text, |before| !before.ends_with(char::is_alphanumeric))
     }
 
-    fn mark(&self, text: &str, may_follow: fn(&str) -> bool) -> Markup {
+    fn mark(&self, text: &str, may_follow: fn(&str) -> bool) -> Html {
         // Unlike `to_lowercase`, this keeps each letter in its place.
         let lower = text.to_ascii_lowercase();
         let (mut parts, mut done) = (Vec::new(), 0);
@@ -77,6 +77,7 @@ impl Marks {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::html_size::HtmlSize;
     use crate::random_texts::random_texts;
 
     #[test]
@@ -89,14 +90,15 @@ mod tests {
             let escaped = html! { (text) }.into_string();
             for marks in [text, &text.to_lowercase(), &pair[1]].map(|it| Marks::new(it)) {
                 for marked in [marks.in_name(text), marks.in_text(text)] {
-                    let unmarked = marked.0.replace("<mark>", "").replace("</mark>", "");
+                    let unmarked =
+                        marked.into_string().replace("<mark>", "").replace("</mark>", "");
                     assert_eq!(unmarked, escaped);
                 }
             }
             let short = cut(text, bytes_max);
             let kept = short.trim_end_matches('…');
             assert!(text.starts_with(kept), "{text}");
-            assert!(html! { (kept) }.0.len() <= bytes_max, "{text}");
+            assert!(html! { (kept) }.bytes() <= bytes_max, "{text}");
             assert!(text.starts_with(crate::limit_query(text)));
         }
     }

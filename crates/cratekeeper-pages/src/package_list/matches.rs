@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Format, SearchOrder};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::formats::silent_tile;
 use crate::search::first_page;
@@ -23,7 +23,7 @@ impl Matches {
     }
 
     /// Links to the packages of each format that match a query.
-    pub(crate) fn links(&self, query: &str) -> Markup {
+    pub(crate) fn links(&self, query: &str) -> Html {
         html! {
             @if self.total() > 0 {
                 nav.formats aria-label="Formats" { (self.of_formats(query, SearchOrder::default(), None)) }
@@ -32,12 +32,7 @@ impl Matches {
     }
 
     /// The same for the page of a search. Without a `current` format, it shows all of them.
-    pub(crate) fn choice(
-        &self,
-        words: &str,
-        order: SearchOrder,
-        current: Option<Format>,
-    ) -> Markup {
+    pub(crate) fn choice(&self, words: &str, order: SearchOrder, current: Option<Format>) -> Html {
         let matching = self.0.iter().filter(|(_, count)| *count > 0).count();
         html! {
             @if matching > 1 || (current.is_some() && self.has_others()) {
@@ -51,7 +46,7 @@ impl Matches {
         }
     }
 
-    fn of_formats(&self, words: &str, order: SearchOrder, current: Option<Format>) -> Markup {
+    fn of_formats(&self, words: &str, order: SearchOrder, current: Option<Format>) -> Html {
         html! {
             @for (format, matches) in self.0.iter().copied() {
                 @let is_current = Some(format) == current;
@@ -66,6 +61,6 @@ impl Matches {
     }
 }
 
-fn count(matches: usize) -> Markup {
+fn count(matches: usize) -> Html {
     html! { span.count { (grouped(matches)) } }
 }

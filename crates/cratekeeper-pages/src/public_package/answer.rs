@@ -6,7 +6,7 @@ use cratekeeper_domain::words::{counted, plural};
 use cratekeeper_domain::{
     AdvisoryKind, Condition, Format, Login, PolicyVerdict, PublicAdvisory, Rule,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::head::{MirroredHead, Part};
 use super::{MirroredId, MirroredRow, Obstacle, version_address};
@@ -51,7 +51,7 @@ pub struct MirroredAnswer {
 }
 
 impl MirroredAnswer {
-    pub(super) fn notice(&self, head: &MirroredHead, row: &MirroredRow, now_ms: u64) -> Markup {
+    pub(super) fn notice(&self, head: &MirroredHead, row: &MirroredRow, now_ms: u64) -> Html {
         let is_bad = row.is_malware || row.is_blocked();
         let has_warning = self.obstacle.is_some() || self.deprecation.is_some();
         let is_good = row.is_usable() && self.problems.is_empty() && !has_warning;
@@ -117,7 +117,7 @@ impl MirroredAnswer {
         }
     }
 
-    fn about_malware(&self, head: &MirroredHead, row: &MirroredRow) -> Markup {
+    fn about_malware(&self, head: &MirroredHead, row: &MirroredRow) -> Html {
         let report = self.problems.iter().find(|it| it.is_malware());
         html! {
             p {
@@ -136,7 +136,7 @@ impl MirroredAnswer {
         }
     }
 
-    fn reasons(&self, head: &MirroredHead, row: &MirroredRow, now_ms: u64) -> Markup {
+    fn reasons(&self, head: &MirroredHead, row: &MirroredRow, now_ms: u64) -> Html {
         let (PolicyVerdict::Hidden { rule, until_ms } | PolicyVerdict::Denied { rule, until_ms }) =
             &row.verdict
         else {
@@ -169,7 +169,7 @@ impl MirroredAnswer {
     }
 
     /// Returns the card with the advisories. It is empty if it would add nothing.
-    pub(super) fn problems(&self) -> Markup {
+    pub(super) fn problems(&self) -> Html {
         let more = self.problems.len().saturating_sub(NAMED_MAX);
         html! {
             // The notice has named the report of malware.
@@ -191,7 +191,7 @@ impl MirroredAnswer {
     }
 
     /// Returns the card that says how to get an exception. It is empty if there should be none.
-    pub(super) fn exception(&self, row: &MirroredRow) -> Markup {
+    pub(super) fn exception(&self, row: &MirroredRow) -> Html {
         html! {
             @if let Some(command) = &self.allow_command {
                 section.card.exception {
@@ -205,22 +205,22 @@ impl MirroredAnswer {
         }
     }
 
-    fn whom(&self) -> Markup {
+    fn whom(&self) -> Html {
         let named = self.administrators.iter();
-        let named: Vec<Markup> = named.map(|login| account(login.as_str())).collect();
+        let named: Vec<Html> = named.map(|login| account(login.as_str())).collect();
         html! { @if named.is_empty() { "an administrator" } @else { (alternatives(&named)) } }
     }
 }
 
 /// A report without a time is not from OSV.
-fn link(report: &PublicAdvisory) -> Markup {
+fn link(report: &PublicAdvisory) -> Html {
     html! {
         @if report.changed_s > 0 { a href=(report.url()) rel="nofollow noopener" { (report.id) } }
         @else { (advisory(&report.id)) }
     }
 }
 
-fn badge(report: &PublicAdvisory) -> Markup {
+fn badge(report: &PublicAdvisory) -> Html {
     html! {
         @match report.kind {
             AdvisoryKind::Malicious => { span.badge.bad.malware { "malware" } }
@@ -236,7 +236,7 @@ fn keeps_working(head: &MirroredHead, row: &MirroredRow) -> bool {
         && (row.in_use || matches!(head.id, MirroredId::Crate(_)))
 }
 
-fn end(time_ms: u64, now_ms: u64) -> Markup {
+fn end(time_ms: u64, now_ms: u64) -> Html {
     html! {
         @if time_ms.saturating_sub(now_ms) < DAY_MS { "That ends " (until(now_ms, time_ms)) ", on " (minute(time_ms)) "." }
         @else { "That ends on " (minute(time_ms)) "." }

@@ -1,7 +1,7 @@
 //! The files of one version of a public Python package or Maven artifact. Authors can add a wheel years later, so each file has its own age.
 
 use cratekeeper_domain::{Format, PolicyVerdict, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::head::MirroredHead;
 use super::versions::{badge, rule};
@@ -29,7 +29,7 @@ impl MirroredFile {
         self.verdict.as_ref().is_some_and(|it| *it != PolicyVerdict::Free)
     }
 
-    fn status(&self, head: &MirroredHead, now_ms: u64) -> Markup {
+    fn status(&self, head: &MirroredHead, now_ms: u64) -> Html {
         let of_version = head.shown.as_ref().map(|it| &it.verdict);
         let verdict = self.verdict.as_ref().or(of_version).unwrap_or(&PolicyVerdict::Free);
         let is_malware = head.shown.as_ref().is_some_and(|it| it.is_malware);
@@ -46,7 +46,7 @@ pub(super) fn all(
     rows: &[MirroredFile],
     neighbors: &Neighbors,
     now_ms: u64,
-) -> Markup {
+) -> Html {
     let lines = html! {
         @for row in rows {
             tr {

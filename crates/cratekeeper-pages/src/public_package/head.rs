@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::UpstreamCrateId;
 use cratekeeper_domain::words::plural;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{MirroredId, MirroredRow, users_page, version_address};
 use crate::formats::large_tile;
@@ -51,7 +51,7 @@ pub(crate) fn comparison_head(
     krate: &UpstreamCrateId,
     name: &str,
     versions: usize,
-) -> Markup {
+) -> Html {
     let head = MirroredHead::new(MirroredId::Crate(krate.clone()), name.to_owned(), versions);
     head.render(frame, Part::Changes)
 }
@@ -122,7 +122,7 @@ impl MirroredHead {
         format!("/upstream/{}/diff/{from}...{to}", self.id)
     }
 
-    pub(super) fn render(&self, frame: &Frame<'_>, part: Part) -> Markup {
+    pub(super) fn render(&self, frame: &Frame<'_>, part: Part) -> Html {
         let format = self.id.format();
         let shown = self.shown.as_ref().filter(|_| matches!(part, Part::Overview | Part::Files));
         html! {
@@ -141,8 +141,8 @@ impl MirroredHead {
         }
     }
 
-    fn tabs(&self, shown: Part) -> Markup {
-        let tab = |part: Part, words: Markup| {
+    fn tabs(&self, shown: Part) -> Html {
+        let tab = |part: Part, words: Html| {
             let rel = (part == Part::Changes).then_some("nofollow");
             html! { a href=(self.address(part)) rel=[rel] aria-current=[(part == shown).then_some("page")] { (words) } }
         };
@@ -158,7 +158,7 @@ impl MirroredHead {
         }
     }
 
-    fn malware_warning(&self, part: Part) -> Markup {
+    fn malware_warning(&self, part: Part) -> Html {
         let count = self.malware.len();
         let more = count.saturating_sub(MALWARE_NAMED_MAX);
         html! {
@@ -177,7 +177,7 @@ impl MirroredHead {
     }
 
     /// Says whether anyone has a version that is malware.
-    pub(super) fn malware_users(&self, part: Part) -> Markup {
+    pub(super) fn malware_users(&self, part: Part) -> Html {
         let is_used = self.malware.iter().any(|row| row.in_use);
         html! {
             @match self.malware_accounts {

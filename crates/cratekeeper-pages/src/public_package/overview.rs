@@ -1,9 +1,10 @@
 //! The first page of a mirrored package: the answer whether builds can use a version, how to install it, and its readme if that is stored.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::head::MirroredHead;
 use super::{MirroredAnswer, MirroredId, MirroredRow, MirroredUsers, versions};
+use crate::html_size::HtmlSize;
 use crate::package::{essentials, fact, link_fact, onward};
 use crate::package_list::cut;
 use crate::setup::Install;
@@ -42,7 +43,7 @@ pub struct MirroredPackage<'a> {
 }
 
 impl MirroredOverview<'_> {
-    pub(super) fn render(&self, head: &MirroredHead, frame: &Frame<'_>) -> Markup {
+    pub(super) fn render(&self, head: &MirroredHead, frame: &Frame<'_>) -> Html {
         let (shown, now_ms) = (head.shown.as_ref(), frame.now_ms);
         let readme = self.readme(shown);
         let has_trouble = |row: &MirroredRow| row.is_malware || (row.is_vulnerable && row.in_use);
@@ -74,7 +75,7 @@ impl MirroredOverview<'_> {
         }
     }
 
-    fn readme(&self, shown: Option<&MirroredRow>) -> Option<Markup> {
+    fn readme(&self, shown: Option<&MirroredRow>) -> Option<Html> {
         let package = self.package.as_ref()?;
         let Readme::Html(readme) = package.readme else {
             return None;
@@ -83,13 +84,13 @@ impl MirroredOverview<'_> {
         Some(html! {
             article.card.readme {
                 @if is_of_another { p.muted { "This is the readme of version " (package.version) "." } }
-                (PreEscaped(&**readme))
+                (Html::from_already_escaped(readme.to_string()))
             }
         })
     }
 
     /// Offers the version to use instead, or else that of the page. Below the name of malware, any command could be misread.
-    fn install(&self, head: &MirroredHead, frame: &Frame<'_>) -> Markup {
+    fn install(&self, head: &MirroredHead, frame: &Frame<'_>) -> Html {
         let usable = head.shown.as_ref().filter(|it| it.is_usable());
         let usable = usable.map(|it| it.version.as_str());
         let is_malware = head.shown.as_ref().is_some_and(|it| it.is_malware);
@@ -111,7 +112,7 @@ impl MirroredOverview<'_> {
         self.setup.install(frame, &install)
     }
 
-    fn essentials(&self, head: &MirroredHead) -> Markup {
+    fn essentials(&self, head: &MirroredHead) -> Html {
         let license = head.shown.as_ref().and_then(|it| it.license.as_deref());
         essentials(&html! {
             (fact("License", license.map(|it| cut(it, TEXT_BYTES_MAX)).as_deref()))
@@ -119,7 +120,7 @@ impl MirroredOverview<'_> {
         })
     }
 
-    fn facts(&self, head: &MirroredHead) -> Markup {
+    fn facts(&self, head: &MirroredHead) -> Html {
         let package = self.package.as_ref();
         let on_crates_io =
             |page: &str| self.is_on_crates_io.then(|| format!("{page}/{}", head.name));
@@ -132,12 +133,12 @@ impl MirroredOverview<'_> {
             (link("Documentation", documentation.or_else(|| on_crates_io("https://docs.rs"))))
             (link("Public page", on_crates_io("https://crates.io/crates")))
         };
-        html! { @if !facts.0.is_empty() { section.card { h2.hidden { "Facts" } dl.facts.pairs { (facts) } } } }
+        html! { @if !facts.is_empty() { section.card { h2.hidden { "Facts" } dl.facts.pairs { (facts) } } } }
     }
 }
 
 /// Leads to the recall of the shown version.
-fn recall(head: &MirroredHead, shown: &MirroredRow) -> Markup {
+fn recall(head: &MirroredHead, shown: &MirroredRow) -> Html {
     let address = head.recall_address(std::iter::once(shown));
     html! {
         section.card {
@@ -153,7 +154,7 @@ fn recall(head: &MirroredHead, shown: &MirroredRow) -> Markup {
     }
 }
 
-fn link(name: &str, address: Option<String>) -> Markup {
+fn link(name: &str, address: Option<String>) -> Html {
     let is_usable = |it: &String| it.starts_with("http") && it.len() <= TEXT_BYTES_MAX;
     html! {
         @if let Some(address) = address.filter(is_usable) {

@@ -1,6 +1,6 @@
 //! The mark that lists show next to a mirrored crate or a public package.
 
-use maud::{Markup, Render, html};
+use maud::{Output, ToHtml, html};
 
 /// What is known against a package. The greatest is the worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -15,9 +15,9 @@ pub enum Usability {
     Malware,
 }
 
-impl Render for Usability {
-    fn render(&self) -> Markup {
-        html! {
+impl ToHtml for Usability {
+    fn append_html_to(&self, output: &mut Output) {
+        output.push(html! {
             @match self {
                 Usability::Usable => {}
                 Usability::SomeRefused => { span.badge.warn { "some versions blocked" } }
@@ -25,6 +25,6 @@ impl Render for Usability {
                 Usability::SomeMalware => { span.badge.bad { "malware in some versions" } }
                 Usability::Malware => { span.badge.bad.malware { "malware" } }
             }
-        }
+        });
     }
 }

@@ -1,6 +1,6 @@
 //! The people and projects that have a mirrored package, for visitors who may know that.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::Usability;
 use super::head::{MirroredHead, Part};
@@ -45,7 +45,7 @@ pub struct MirroredUser {
 }
 
 impl MirroredUsers {
-    pub(super) fn render(&self, head: &MirroredHead, now_ms: u64) -> Markup {
+    pub(super) fn render(&self, head: &MirroredHead, now_ms: u64) -> Html {
         html! {
             section.card.verdicts {
                 @if let Some(version) = &self.only {
@@ -62,7 +62,7 @@ impl MirroredUsers {
     }
 
     /// Returns the first ones that have malware, for the overview.
-    pub(super) fn card(&self, head: &MirroredHead, now_ms: u64) -> Markup {
+    pub(super) fn card(&self, head: &MirroredHead, now_ms: u64) -> Html {
         html! {
             section.card.verdicts {
                 h2 { "Who has the malware" }
@@ -74,17 +74,17 @@ impl MirroredUsers {
     }
 
     /// Leads to the releases with the chosen version, or else with malware.
-    fn recall(&self, head: &MirroredHead) -> Markup {
+    fn recall(&self, head: &MirroredHead) -> Html {
         let chosen = head.shown.as_ref().filter(|_| self.only.is_some());
         let address = match chosen {
             Some(row) => head.recall_address(std::iter::once(row)),
-            None if head.malware.is_empty() => return Markup::default(),
+            None if head.malware.is_empty() => return Html::default(),
             None => head.recall_address(head.malware.iter()),
         };
         onward(&address, "Find affected releases")
     }
 
-    fn list(&self, now_ms: u64) -> Markup {
+    fn list(&self, now_ms: u64) -> Html {
         let lines = html! { @for row in &self.rows { (row.line(now_ms)) } };
         html! {
             @if !self.rows.is_empty() { (table("People and projects", &["Who", "Version", "First seen", "Last seen"], &lines)) }
@@ -102,7 +102,7 @@ impl MirroredUsers {
 }
 
 /// Shows a person, a project, or all clients without a name.
-pub(crate) fn user_name(name: Option<&str>, is_project: bool) -> Markup {
+pub(crate) fn user_name(name: Option<&str>, is_project: bool) -> Html {
     html! {
         @match name {
             None => "Clients without a name",
@@ -113,7 +113,7 @@ pub(crate) fn user_name(name: Option<&str>, is_project: bool) -> Markup {
 }
 
 impl MirroredUser {
-    fn line(&self, now_ms: u64) -> Markup {
+    fn line(&self, now_ms: u64) -> Html {
         html! {
             tr {
                 th scope="row" { (user_name(self.name.as_deref(), self.is_project)) }

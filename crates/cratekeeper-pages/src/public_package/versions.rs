@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::PolicyVerdict;
 use cratekeeper_domain::words::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::head::{MirroredHead, Part};
 use super::version_address;
@@ -47,7 +47,7 @@ impl MirroredRow {
         matches!(self.verdict, PolicyVerdict::Denied { .. })
     }
 
-    fn status(&self, now_ms: u64) -> Markup {
+    fn status(&self, now_ms: u64) -> Html {
         html! {
             (badge(&self.verdict, self.is_malware, self.is_yanked))
             @if self.is_vulnerable && !self.is_malware { " " (vulnerable()) }
@@ -56,7 +56,7 @@ impl MirroredRow {
         }
     }
 
-    fn usage(&self) -> Markup {
+    fn usage(&self) -> Html {
         let words = match self.accounts {
             0 => "in use".to_owned(),
             accounts => counted(accounts, "account"),
@@ -65,7 +65,7 @@ impl MirroredRow {
     }
 }
 
-pub(super) fn badge(verdict: &PolicyVerdict, is_malware: bool, is_yanked: bool) -> Markup {
+pub(super) fn badge(verdict: &PolicyVerdict, is_malware: bool, is_yanked: bool) -> Html {
     html! {
         @match verdict {
             _ if is_malware => { span.badge.bad.malware { "malware" } }
@@ -78,7 +78,7 @@ pub(super) fn badge(verdict: &PolicyVerdict, is_malware: bool, is_yanked: bool) 
 }
 
 /// Names the rule behind a refusal, and its end.
-pub(super) fn rule(verdict: &PolicyVerdict, now_ms: u64) -> Markup {
+pub(super) fn rule(verdict: &PolicyVerdict, now_ms: u64) -> Html {
     html! {
         @if let PolicyVerdict::Hidden { rule, until_ms } | PolicyVerdict::Denied { rule, until_ms } = verdict {
             " " small {
@@ -89,7 +89,7 @@ pub(super) fn rule(verdict: &PolicyVerdict, now_ms: u64) -> Markup {
     }
 }
 
-pub(super) fn vulnerable() -> Markup {
+pub(super) fn vulnerable() -> Html {
     html! { span.badge.warn { "vulnerable" } }
 }
 
@@ -99,7 +99,7 @@ pub(super) fn all(
     rows: &[MirroredRow],
     neighbors: &Neighbors,
     now_ms: u64,
-) -> Markup {
+) -> Html {
     html! {
         section.card.verdicts {
             @if rows.is_empty() { p { "This package has no versions." } }
@@ -119,7 +119,7 @@ pub(super) fn used(
     rows: &[MirroredRow],
     neighbors: &Neighbors,
     now_ms: u64,
-) -> Markup {
+) -> Html {
     html! {
         section.card.verdicts {
             @if rows.is_empty() { p { "No build has downloaded " (head.name) " through this registry." } }
@@ -131,7 +131,7 @@ pub(super) fn used(
 }
 
 /// Returns a few versions for the overview.
-pub(super) fn card(head: &MirroredHead, rows: &[MirroredRow], now_ms: u64) -> Markup {
+pub(super) fn card(head: &MirroredHead, rows: &[MirroredRow], now_ms: u64) -> Html {
     let lines = html! {
         @for row in rows {
             tr { (beginning(row, now_ms)) td { (row.usage()) } }
@@ -156,7 +156,7 @@ pub(super) fn card(head: &MirroredHead, rows: &[MirroredRow], now_ms: u64) -> Ma
 }
 
 /// Leads to a version that the table does not show.
-fn check(head: &MirroredHead) -> Markup {
+fn check(head: &MirroredHead) -> Html {
     html! {
         form.check action=(head.address(Part::Overview)) {
             label { "Check a version" input name="version" required; }
@@ -165,7 +165,7 @@ fn check(head: &MirroredHead) -> Markup {
     }
 }
 
-fn wide_table(head: &MirroredHead, label: &str, rows: &[MirroredRow], now_ms: u64) -> Markup {
+fn wide_table(head: &MirroredHead, label: &str, rows: &[MirroredRow], now_ms: u64) -> Html {
     let has_changes = rows.iter().any(|row| row.previous.is_some());
     let mut columns = vec!["Version", "Status", "Published", "License", "Used here"];
     columns.extend(has_changes.then_some("Changes"));
@@ -188,7 +188,7 @@ fn wide_table(head: &MirroredHead, label: &str, rows: &[MirroredRow], now_ms: u6
     table(label, &columns, &lines)
 }
 
-fn beginning(row: &MirroredRow, now_ms: u64) -> Markup {
+fn beginning(row: &MirroredRow, now_ms: u64) -> Html {
     html! {
         th scope="row" { a.name href=(version_address(&row.version)) { (row.version) } }
         td { (row.status(now_ms)) }

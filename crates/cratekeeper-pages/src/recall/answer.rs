@@ -5,7 +5,7 @@ use std::ops::Range;
 use cratekeeper_api::{Recall, RecalledRelease, WithdrawalAction};
 use cratekeeper_domain::Rejection;
 use cratekeeper_domain::words::{grouped, plural};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::release::{TEXT_BYTES_MAX, user_row};
 use super::withdrawal::describe;
@@ -127,7 +127,7 @@ impl RecallPage<'_> {
         frame.document(&format!("Recall of {}", cut(first, TEXT_BYTES_MAX)), &content)
     }
 
-    fn card(&self, part: RecallPart, frame: &Frame<'_>) -> Markup {
+    fn card(&self, part: RecallPart, frame: &Frame<'_>) -> Html {
         let (content, is_unknown) = match part {
             RecallPart::Versions => (self.versions(), false),
             RecallPart::Users => (self.users(frame.now_ms), false),
@@ -144,14 +144,14 @@ impl RecallPage<'_> {
     }
 
     /// Leads to the whole list, if it has more than `shown` rows.
-    fn all(&self, part: RecallPart, shown: usize) -> Markup {
+    fn all(&self, part: RecallPart, shown: usize) -> Html {
         let (total, address) =
             (self.answer.count(part), format!("{}&show={}", self.address, part.word()));
         html! { @if self.only.is_none() && total > shown { (onward(&address, &format!("Show all {}", grouped(total)))) } }
     }
 
     /// It is never green, because something is always unknown.
-    fn verdict(&self) -> Markup {
+    fn verdict(&self) -> Html {
         let answer = self.answer;
         let is_bad = !answer.recall.users.is_empty() || !answer.releases.is_empty();
         html! {
@@ -163,7 +163,7 @@ impl RecallPage<'_> {
         }
     }
 
-    fn denial(&self) -> Markup {
+    fn denial(&self) -> Html {
         let (all, mut bytes) = (&self.answer.unrefused, 0);
         let fitting = all.iter().map(|name| word(name)).take_while(|name| {
             bytes += name.len();
@@ -189,12 +189,12 @@ impl RecallPage<'_> {
         }
     }
 
-    fn versions(&self) -> Markup {
+    fn versions(&self) -> Html {
         let shown = self.rows(&self.answer.recall.versions);
         html! { h2 { "Versions" } ul { @for it in shown { li { (with_code(&cut(&it.text, TEXT_BYTES_MAX))) } } } }
     }
 
-    fn users(&self, now_ms: u64) -> Markup {
+    fn users(&self, now_ms: u64) -> Html {
         let answer = self.answer;
         let lines =
             html! { @for user in self.rows(&answer.recall.users) { (user_row(user, now_ms)) } };
@@ -211,7 +211,7 @@ impl RecallPage<'_> {
         }
     }
 
-    fn warnings(&self) -> Markup {
+    fn warnings(&self) -> Html {
         let answer = self.answer;
         html! {
             h2 { "Not known" }
@@ -229,7 +229,7 @@ impl RecallPage<'_> {
         }
     }
 
-    fn releases(&self, now_ms: u64) -> Markup {
+    fn releases(&self, now_ms: u64) -> Html {
         let answer = self.answer;
         html! {
             h2 { "Affected releases " @if !answer.releases.is_empty() { small { (grouped(answer.releases.len() as u64 + answer.recall.more_releases)) } } }
@@ -238,7 +238,7 @@ impl RecallPage<'_> {
         }
     }
 
-    fn unknown(&self, now_ms: u64) -> Markup {
+    fn unknown(&self, now_ms: u64) -> Html {
         let answer = self.answer;
         html! {
             h2 { "Releases that may be affected " small { (grouped(answer.unknown_total())) } }
@@ -247,7 +247,7 @@ impl RecallPage<'_> {
         }
     }
 
-    fn table(&self, label: &str, all: &[RecalledRow], unlisted: u64, now_ms: u64) -> Markup {
+    fn table(&self, label: &str, all: &[RecalledRow], unlisted: u64, now_ms: u64) -> Html {
         let rows = self.rows(all);
         let lines = html! { @for row in rows { (row.render(now_ms)) } };
         html! {
@@ -260,7 +260,7 @@ impl RecallPage<'_> {
     }
 
     /// Offers each remedy that would change a release.
-    fn remedies(&self, frame: &Frame<'_>) -> Markup {
+    fn remedies(&self, frame: &Frame<'_>) -> Html {
         let all = self.answer.releases.iter().chain(&self.answer.unknown);
         let mut useful = Vec::from(REMEDIES);
         useful.retain(|remedy| all.clone().any(|row| row.is_changed_by(*remedy)));

@@ -2,7 +2,7 @@
 
 use cratekeeper_api::{RecalledRelease, VersionUser};
 use cratekeeper_domain::{Format, PackageId, Rejection};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::addresses::{encode_value, package_page, version_page};
 use crate::formats::tile;
@@ -62,7 +62,7 @@ impl Release {
     }
 
     /// Returns its tile, name and version. The name is a link if `is_linked`.
-    pub(super) fn render(&self, is_linked: bool) -> Markup {
+    pub(super) fn render(&self, is_linked: bool) -> Html {
         let name = self.id.name();
         let digest = self.version.get(..DIGEST_BYTES_SHOWN).filter(|_| self.is_image());
         html! {
@@ -100,7 +100,7 @@ impl RecalledRow {
         self.found.removed && !self.found.restorable
     }
 
-    pub(super) fn render(&self, now_ms: u64) -> Markup {
+    pub(super) fn render(&self, now_ms: u64) -> Html {
         html! {
             tr {
                 th scope="row" { div.release { (self.release.render(!self.is_removed() && !self.found.restorable)) } }
@@ -112,7 +112,7 @@ impl RecalledRow {
     }
 
     /// Says why it is listed, and who has pulled it.
-    pub(super) fn reason(&self, now_ms: u64) -> Markup {
+    pub(super) fn reason(&self, now_ms: u64) -> Html {
         let more = self.found.pulled_by.len().saturating_sub(PULLS_MAX);
         html! {
             (with_code(&cut(&self.found.why, TEXT_BYTES_MAX)))
@@ -132,7 +132,7 @@ impl RecalledRow {
         }
     }
 
-    fn state(&self) -> Markup {
+    fn state(&self) -> Html {
         html! {
             @if self.is_removed() { span.badge { "removed" } }
             @else if self.is_withdrawn() { span.badge { (if self.release.is_image() { "blocked" } else { "yanked" }) } }
@@ -142,7 +142,7 @@ impl RecalledRow {
     }
 }
 
-pub(super) fn user_row(user: &VersionUser, now_ms: u64) -> Markup {
+pub(super) fn user_row(user: &VersionUser, now_ms: u64) -> Html {
     html! {
         tr {
             th scope="row" {

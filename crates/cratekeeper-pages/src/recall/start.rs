@@ -2,7 +2,7 @@
 
 use cratekeeper_api::BlindSpot;
 use cratekeeper_domain::words::some_of;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{RECALL_OF_MALWARE, question};
 use crate::krate::table;
@@ -49,7 +49,7 @@ impl RecallStartPage<'_> {
         frame.document("Recall", &content)
     }
 
-    fn malware_card(&self) -> Markup {
+    fn malware_card(&self) -> Html {
         html! {
             section.card id=[(!self.malware.is_empty()).then_some("malware")] {
                 h2 { "Known malware" }
@@ -65,7 +65,7 @@ impl RecallStartPage<'_> {
         }
     }
 
-    fn blind_spots_card(&self, now_ms: u64) -> Markup {
+    fn blind_spots_card(&self, now_ms: u64) -> Html {
         let rows = self.blind_spots.unwrap_or_default();
         let lines = html! { @for row in rows { (blind_spot_row(row, now_ms)) } };
         html! {
@@ -83,7 +83,7 @@ impl RecallStartPage<'_> {
     }
 }
 
-fn blind_spot_row(spot: &BlindSpot, now_ms: u64) -> Markup {
+fn blind_spot_row(spot: &BlindSpot, now_ms: u64) -> Html {
     let packages = spot.packages.iter().map(|it| cut(it, NAME_BYTES_MAX));
     html! {
         tr {

@@ -6,7 +6,7 @@ use cratekeeper_api::ReleaseOutcome::{self, Changed, ChangedEarlier, Impossible,
 use cratekeeper_api::WithdrawalAction::{self, Block, Unblock, Undo, Yank};
 use cratekeeper_domain::limits::REASON_CHARS_MAX;
 use cratekeeper_domain::words::{counted, grouped, plural};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::release::TEXT_BYTES_MAX;
 use super::{RecalledRow, Release};
@@ -111,7 +111,7 @@ impl ConfirmWithdrawalPage<'_> {
     }
 
     /// Those that are not chosen come last. They are folded, so that the button stays near the others.
-    fn releases(&self, now_ms: u64) -> Markup {
+    fn releases(&self, now_ms: u64) -> Html {
         let (chosen, others) = self.rows.split_at(self.rows.partition_point(|it| it.1));
         let more = html! {
             @if self.more > 0 {
@@ -136,7 +136,7 @@ impl ConfirmWithdrawalPage<'_> {
         }
     }
 
-    fn decision(&self) -> Markup {
+    fn decision(&self) -> Html {
         let formats: BTreeSet<_> =
             self.rows.iter().map(|(row, _)| row.release.id.format()).collect();
         let effects =
@@ -160,7 +160,7 @@ impl ConfirmWithdrawalPage<'_> {
     }
 }
 
-fn choices(label: &str, rows: &[(RecalledRow, bool)], now_ms: u64) -> Markup {
+fn choices(label: &str, rows: &[(RecalledRow, bool)], now_ms: u64) -> Html {
     let lines = html! {
         @for (row, is_chosen) in rows {
             tr {
@@ -202,7 +202,7 @@ impl WithdrawalPage<'_> {
         frame.document(describe(self.remedy).0, &content)
     }
 
-    fn undo(&self) -> Markup {
+    fn undo(&self) -> Html {
         let changed = self.rows.iter().filter(|it| matches!(it.outcome, Changed | ChangedEarlier));
         html! {
             form method="post" action=(self.address) {
@@ -216,7 +216,7 @@ impl WithdrawalPage<'_> {
 }
 
 impl WithdrawalRow {
-    fn render(&self, remedy: WithdrawalAction) -> Markup {
+    fn render(&self, remedy: WithdrawalAction) -> Html {
         html! {
             tr {
                 th scope="row" { div.release { (self.release.render(true)) } }

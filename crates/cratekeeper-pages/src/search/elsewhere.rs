@@ -1,7 +1,7 @@
 //! Packages of upstreams next to the results: those that builds use, and where to look for one that no build has used yet.
 
 use cratekeeper_domain::{Format, PublicId, SearchOrder, UpstreamName};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{exact, first_page};
 use crate::formats::{large_tile, silent_tile};
@@ -38,7 +38,7 @@ impl UpstreamMatches {
         !self.exact.is_empty() || has_malware || !self.used.is_empty()
     }
 
-    pub(super) fn in_use(&self, marks: &Marks) -> Markup {
+    pub(super) fn in_use(&self, marks: &Marks) -> Html {
         html! {
             @if !self.used.is_empty() {
                 div.card {
@@ -51,7 +51,7 @@ impl UpstreamMatches {
     }
 
     /// Warns of malware that only an advisory knows. Such a crate has no page that a link could lead to.
-    pub(super) fn reported(&self, frame: &Frame<'_>, name: &str) -> Markup {
+    pub(super) fn reported(&self, frame: &Frame<'_>, name: &str) -> Html {
         html! {
             @for package in &self.malware { (exact::card(package, frame)) }
             @if let Some(upstream) = &self.malware_in {
@@ -74,14 +74,14 @@ impl UpstreamMatches {
         name: &str,
         wants_crates: bool,
         has_results: bool,
-    ) -> Markup {
+    ) -> Html {
         match &self.maybe_in {
             // The name is then probably a part of ours, or a typo. Anyone can publish a crate with it.
             Some(upstream) if wants_crates && has_results => unused_notice(name, upstream),
             Some(upstream) if wants_crates => {
                 unused_crate(frame, setup, name, upstream, self.original_index.as_deref())
             }
-            None if self.maybe_public.is_empty() => Markup::default(),
+            None if self.maybe_public.is_empty() => Html::default(),
             _ => html! {
                 div.card {
                     h2 { "Looking for a public package?" }
@@ -96,7 +96,7 @@ impl UpstreamMatches {
 }
 
 /// Opening this page asks the upstream, so crawlers must not follow the link.
-fn to_public(id: &PublicId) -> Markup {
+fn to_public(id: &PublicId) -> Html {
     html! {
         li {
             (silent_tile(id.format()))
@@ -124,12 +124,12 @@ fn unused_crate(
     name: &str,
     upstream: &UpstreamName,
     index: Option<&str>,
-) -> Markup {
+) -> Html {
     let install = Install::Mirrored { upstream: upstream.as_str(), index, name, version: None };
     html! { (unused_notice(name, upstream)) (setup.install(frame, &install)) }
 }
 
-fn unused_notice(name: &str, upstream: &UpstreamName) -> Markup {
+fn unused_notice(name: &str, upstream: &UpstreamName) -> Html {
     html! {
         div.card {
             h2 { "Looking for “" (name) "” from " (upstream) "?" }

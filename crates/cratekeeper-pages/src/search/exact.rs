@@ -2,15 +2,16 @@
 
 use cratekeeper_api::ReleaseVerdict;
 use cratekeeper_domain::Format;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::formats::large_tile;
+use crate::html_size::HtmlSize;
 use crate::moment::ago;
 use crate::public_package::users_page;
 use crate::setup::Install;
 use crate::{Frame, ListedPackage, PackageOrigin, Usability};
 
-pub(super) fn card(package: &ListedPackage, frame: &Frame<'_>) -> Markup {
+pub(super) fn card(package: &ListedPackage, frame: &Frame<'_>) -> Html {
     let row = package.row();
     let is_refused = matches!(package.usability, Usability::Refused | Usability::Malware);
     let is_malware = package.verdict == Some(ReleaseVerdict::Malware);
@@ -20,7 +21,7 @@ pub(super) fn card(package: &ListedPackage, frame: &Frame<'_>) -> Markup {
             (large_tile(package.format()))
             div.about {
                 h2 { a.name href=(row.address) { (row.name) } " " (row.after) }
-                @if !row.text.0.is_empty() { p { (row.text) } }
+                @if !row.text.is_empty() { p { (row.text) } }
                 p.more {
                     @if package.own().is_none() { span { (verdict(package)) } " " }
                     @if let Some(time_ms) = package.time_ms { span { (ago(frame.now_ms, time_ms)) } " " }

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::{Owner, SearchOrder};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::query::{ORDERS, split_filters};
 use super::{SearchPage, first_page};
@@ -24,7 +24,7 @@ type Filter = (String, String);
 
 impl SearchPage<'_> {
     /// Returns the column next to the results.
-    pub(super) fn filters(&self, frame: &Frame<'_>, has_words: bool) -> Markup {
+    pub(super) fn filters(&self, frame: &Frame<'_>, has_words: bool) -> Html {
         let found = self.results.packages.iter();
         let owners = most_common(found.clone().flat_map(|it| &it.owners));
         let keywords = most_common(found.flat_map(|it| &it.keywords));
@@ -41,7 +41,7 @@ impl SearchPage<'_> {
     }
 
     /// Returns a link for each filter of this search that removes it.
-    pub(super) fn in_use(&self) -> Markup {
+    pub(super) fn in_use(&self) -> Html {
         let (filters, _) = split_filters(self.query);
         let without = |filter: &str| {
             let parts = self.query.split_whitespace();
@@ -67,7 +67,7 @@ impl SearchPage<'_> {
     }
 
     /// Explains the filters that people can type.
-    pub(super) fn help(&self) -> Markup {
+    pub(super) fn help(&self) -> Html {
         html! {
             details.help {
                 summary title="How to search" { span aria-hidden="true" { "?" } span.hidden { "How to search" } }
@@ -87,7 +87,7 @@ impl SearchPage<'_> {
     }
 
     /// Returns links that sort the list, with the current order marked.
-    fn orders(&self, has_words: bool) -> Markup {
+    fn orders(&self, has_words: bool) -> Html {
         // Without words, nothing but use makes a package relevant.
         let (choice, current) = match (has_words, self.order) {
             (false, SearchOrder::Relevance) => (&ORDERS[1..], SearchOrder::Use),
@@ -105,7 +105,7 @@ impl SearchPage<'_> {
     }
 
     /// Returns links that each add a filter which the search does not have yet.
-    fn group(&self, title: &str, filters: impl Iterator<Item = Filter>) -> Markup {
+    fn group(&self, title: &str, filters: impl Iterator<Item = Filter>) -> Html {
         let has = |filter: &str| self.query.split_whitespace().any(|part| part == filter);
         let new = filters.filter(|(filter, _)| !has(filter)).take(FILTERS_MAX);
         let queries = new.map(|(filter, text)| (format!("{} {filter}", self.query.trim()), text));

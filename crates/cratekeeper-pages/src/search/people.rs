@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::Owner;
 use cratekeeper_domain::words::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::ListedPackage;
 use crate::package_list::{cut, owner_in_words, package_rows};
@@ -21,7 +21,7 @@ pub struct FoundOwner {
     pub most_used: Vec<ListedPackage>,
 }
 
-pub(super) fn card(found: &[FoundOwner], now_ms: u64) -> Markup {
+pub(super) fn card(found: &[FoundOwner], now_ms: u64) -> Html {
     html! {
         @if !found.is_empty() {
             div.card.found {
@@ -55,7 +55,7 @@ impl FoundOwner {
             text: html! {
                 @if self.packages == 0 { "Owns no packages" } @else { "Owns " (counted(self.packages, "package")) }
             },
-            end: Markup::default(),
+            end: Html::default(),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The job that publishes a package from a trusted pipeline, to copy into the file of that pipeline.
 
 use cratekeeper_domain::{Format, PackageId};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::setup::{copyable, setup_address};
 use crate::{CiKind, Frame, PipelineFields};
@@ -20,7 +20,7 @@ struct Steps {
 }
 
 /// Shows the job. `file` is that of the pipeline.
-pub(super) fn job(frame: &Frame<'_>, id: &PackageId, kind: CiKind, file: &str) -> Markup {
+pub(super) fn job(frame: &Frame<'_>, id: &PackageId, kind: CiKind, file: &str) -> Html {
     let name = if file == PipelineFields::ALL_FILES { kind.usual_file() } else { file };
     let (path, text) = match kind {
         CiKind::GitLab => (name.to_owned(), for_gitlab(frame, id)),

@@ -1,7 +1,7 @@
 //! The pipelines that can publish a package without a stored token.
 
 use cratekeeper_domain::{Scope, TrustedJobs};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::SettingsPage;
 use super::job::job;
@@ -15,7 +15,7 @@ use crate::{CiKind, Frame, PipelineFields};
 const LIST_BYTES_MAX: usize = 7_000;
 
 impl SettingsPage<'_> {
-    pub(super) fn pipelines(&self, frame: &Frame<'_>) -> Markup {
+    pub(super) fn pipelines(&self, frame: &Frame<'_>) -> Html {
         let has_failed = self.refused.typed("trust", "change").is_some();
         html! {
             section.card #pipelines {
@@ -56,7 +56,7 @@ impl SettingsPage<'_> {
         systems.find_map(|system| (system.issuer == trusted.trust.issuer).then_some(system.kind))
     }
 
-    fn list(&self, frame: &Frame<'_>) -> Markup {
+    fn list(&self, frame: &Frame<'_>) -> Html {
         let items = self.pipelines.iter().map(|trusted| {
             // Owners remove only pipelines of their own.
             let is_own =
@@ -75,7 +75,7 @@ impl SettingsPage<'_> {
     }
 
     /// The job for the pipeline that was added last. It would fail in a pipeline that cannot publish, or that expects other claims.
-    fn newest_job(&self, frame: &Frame<'_>) -> Markup {
+    fn newest_job(&self, frame: &Frame<'_>) -> Html {
         let suitable = self.pipelines.iter().filter_map(|it| {
             let kind = self.kind_of(it)?;
             let fields = PipelineFields::of(kind, &it.trust.claims)?;
@@ -83,7 +83,7 @@ impl SettingsPage<'_> {
             can_publish.then_some((it.since_ms, kind, fields.file))
         });
         let Some((_, kind, file)) = suitable.max_by_key(|(since_ms, ..)| *since_ms) else {
-            return Markup::default();
+            return Html::default();
         };
         html! {
             h3 { "The job for " (kind.name()) }
@@ -92,7 +92,7 @@ impl SettingsPage<'_> {
         }
     }
 
-    fn new_pipeline(&self, frame: &Frame<'_>) -> Markup {
+    fn new_pipeline(&self, frame: &Frame<'_>) -> Html {
         if self.ci_systems.is_empty() {
             return html! {
                 p.notice {
@@ -155,7 +155,7 @@ impl SettingsPage<'_> {
     }
 
     /// Chooses whether only pipelines can publish.
-    fn requirement(&self, frame: &Frame<'_>) -> Markup {
+    fn requirement(&self, frame: &Frame<'_>) -> Html {
         let (on, change) = if self.only_jobs_publish {
             ("false", "Allow tokens")
         } else {

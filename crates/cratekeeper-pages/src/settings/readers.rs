@@ -1,6 +1,6 @@
 //! Who can read a package.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::SettingsPage;
 use crate::Frame;
@@ -15,7 +15,7 @@ const READERS_NAMED_MAX: usize = 10;
 const READERS_BYTES_MAX: usize = 2_000;
 
 impl SettingsPage<'_> {
-    pub(super) fn readers(&self, frame: &Frame<'_>) -> Markup {
+    pub(super) fn readers(&self, frame: &Frame<'_>) -> Html {
         html! {
             @if self.done == "open" { (notice(&html! { "The limit is removed." }, None)) }
             @if self.limits.is_empty() {
@@ -35,7 +35,7 @@ impl SettingsPage<'_> {
         }
     }
 
-    fn new_limit(&self) -> Markup {
+    fn new_limit(&self) -> Html {
         // A limit for a prefix, an enclosing package or another spelling is changed on its own page.
         let own = self.limits.iter().find(|limit| limit.is_for(&self.head.id));
         let readers = own.map(|limit| {

@@ -1,7 +1,7 @@
 //! "What do you use?": a tile for each client, and its three steps. The tiles are radio buttons, and the style sheet shows the steps of the chosen one.
 
 use cratekeeper_domain::Format;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::clients::{PackageCoordinates, Registry, placeholder};
 use super::step::Step;
@@ -11,7 +11,7 @@ use crate::formats::silent_tile;
 
 impl Setup {
     /// Returns the card with the steps for all clients. A page can have only one.
-    pub(crate) fn chooser(&self, frame: &Frame<'_>, title: &str) -> Markup {
+    pub(crate) fn chooser(&self, frame: &Frame<'_>, title: &str) -> Html {
         let has_choice = self.clients.len() > 1;
         html! {
             section.card.chooser #setup {
@@ -41,7 +41,7 @@ impl Setup {
     }
 
     /// Returns tiles that lead to the steps, for pages that have no space for them.
-    pub(crate) fn links(&self) -> Markup {
+    pub(crate) fn links(&self) -> Html {
         html! {
             nav.clients aria-label="Set up a client" {
                 @for ClientSetup { format, .. } in &self.clients {
@@ -52,7 +52,7 @@ impl Setup {
     }
 
     /// Returns what is above the list of a format: the first steps, or only a link for those who have taken them.
-    pub(crate) fn above_list(&self, frame: &Frame<'_>, format: Format) -> Markup {
+    pub(crate) fn above_list(&self, frame: &Frame<'_>, format: Format) -> Html {
         let (address, name) = (setup_address(format), format.facts().clients);
         html! {
             @match self.client(format).filter(|_| !self.has_used(format)) {
@@ -71,7 +71,7 @@ impl Setup {
     }
 
     /// Returns the steps up to the first installation.
-    fn first_steps(&self, frame: &Frame<'_>, client: &ClientSetup) -> Markup {
+    fn first_steps(&self, frame: &Frame<'_>, client: &ClientSetup) -> Html {
         let registry = Registry::new(frame);
         let example = client.example.clone();
         let (name, version) = example.unwrap_or_else(|| placeholder(client));
@@ -107,7 +107,7 @@ impl Setup {
     }
 }
 
-pub(super) fn first_title(frame: &Frame<'_>) -> Markup {
+pub(super) fn first_title(frame: &Frame<'_>) -> Html {
     html! {
         @if frame.members_only { "Log in" } @else { "Connect" }
         " " small { "once on each computer" }

@@ -1,7 +1,7 @@
 //! The card **Install** on the page of a package.
 
 use cratekeeper_domain::{Format, PackageId, PublicId};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::chooser::first_title;
 use super::clients::{PackageCoordinates, Registry, cargo, go, images};
@@ -51,7 +51,7 @@ pub(crate) enum Install<'a> {
 
 impl Setup {
     /// Returns the card with both steps. The first one is folded for those who have taken it, but stays, because people get new computers.
-    pub(crate) fn install(&self, frame: &Frame<'_>, wanted: &Install<'_>) -> Markup {
+    pub(crate) fn install(&self, frame: &Frame<'_>, wanted: &Install<'_>) -> Html {
         let (connect, install) = wanted.steps(&Registry::new(frame));
         let format = wanted.format();
         let is_own = !matches!(wanted, Install::Mirrored { .. } | Install::Public { .. });
@@ -103,7 +103,7 @@ impl Setup {
 
 impl Install<'_> {
     /// Returns only the command, and a link to what comes before it.
-    pub(crate) fn command(&self, frame: &Frame<'_>) -> Markup {
+    pub(crate) fn command(&self, frame: &Frame<'_>) -> Html {
         let (connect, install) = self.steps(&Registry::new(frame));
         let format = self.format();
         // The steps for cargo do not contain those for a mirror.

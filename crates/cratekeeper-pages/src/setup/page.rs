@@ -1,7 +1,7 @@
 //! `/setup`: the steps for all clients. The same page shows a new token, for example after an invitation.
 
 use cratekeeper_domain::TokenText;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Setup, copyable, setup_commands, word};
 use crate::Frame;
@@ -49,7 +49,7 @@ impl SetupPage<'_> {
     }
 
     /// Returns the card with the commands that set up all clients.
-    fn commands(&self, frame: &Frame<'_>) -> Markup {
+    fn commands(&self, frame: &Frame<'_>) -> Html {
         let url = word(frame.public_url);
         let in_job = format!("export CRATEKEEPER_SERVER={url}\neval \"$(cratekeeper env)\"");
         html! {
@@ -75,7 +75,7 @@ impl SetupPage<'_> {
 }
 
 impl NewToken<'_> {
-    fn render(self) -> Markup {
+    fn render(self) -> Html {
         html! {
             section.notice.good.new-token {
                 div {

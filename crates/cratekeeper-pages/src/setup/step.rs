@@ -1,6 +1,6 @@
 //! One step of a set-up: texts to copy, and what people must know about them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::copyable;
 use crate::words::with_code;
@@ -70,11 +70,11 @@ impl Step {
     }
 
     /// Shows only the first text.
-    pub(super) fn first(&self) -> Markup {
+    pub(super) fn first(&self) -> Html {
         html! { @if let Some(block) = self.blocks.first() { (block.render()) } }
     }
 
-    pub(super) fn render(&self) -> Markup {
+    pub(super) fn render(&self) -> Html {
         html! {
             @for block in &self.blocks { (block.render()) }
             @if !self.notes.is_empty() { p { (with_code(&self.notes.join(" "))) } }
@@ -86,7 +86,7 @@ impl Step {
 }
 
 impl Block {
-    fn render(&self) -> Markup {
+    fn render(&self) -> Html {
         copyable(&self.caption, &self.text)
     }
 }

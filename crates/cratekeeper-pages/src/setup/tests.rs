@@ -5,6 +5,7 @@ use insta::assert_snapshot;
 
 use super::clients::images::CHART;
 use super::*;
+use crate::html_size::HtmlSize;
 use crate::samples::login;
 
 fn closed(login: &Login) -> Frame<'_> {
@@ -36,7 +37,7 @@ fn all_formats() -> Setup {
 }
 
 /// Returns all texts to copy.
-fn texts(markup: Markup) -> Vec<String> {
+fn texts(markup: Html) -> Vec<String> {
     let html = markup.into_string();
     let blocks = html.split("<pre tabindex=\"0\"><code>").skip(1);
     let escapes = [("&quot;", "\""), ("&lt;", "<"), ("&gt;", ">"), ("&amp;", "&")];
@@ -47,7 +48,7 @@ fn texts(markup: Markup) -> Vec<String> {
     blocks.map(plain).collect()
 }
 
-fn card(setup: &Setup, frame: &Frame<'_>, id: &str, version: &str) -> Markup {
+fn card(setup: &Setup, frame: &Frame<'_>, id: &str, version: &str) -> Html {
     let wanted =
         Install::Package { id: &PackageId::parse(id).expect("an ID"), version, elements: &[] };
     setup.install(frame, &wanted)
@@ -65,7 +66,7 @@ fn the_page_shows_commands_first_and_replaces_a_mirrored_crates_io() {
     let shown = |public_formats| {
         let frame = Frame { public_formats, ..closed(&alice) };
         let page = SetupPage { setup: &Setup::default(), new_token: None };
-        texts(maud::PreEscaped(page.render(&frame)))[..4].join("\n")
+        texts(Html::from_already_escaped(page.render(&frame)))[..4].join("\n")
     };
     assert!(!shown(&[]).contains("replace-with"));
     assert_snapshot!(shown(&[Format::Crate]), @r#"
@@ -280,6 +281,6 @@ fn the_page_that_login_opens_offers_a_token_first() {
 #[test]
 fn the_chooser_leaves_space_for_the_rest_of_the_start_page() {
     let alice = login("alice");
-    let size = all_formats().chooser(&closed(&alice), "Set up").0.len();
+    let size = all_formats().chooser(&closed(&alice), "Set up").bytes();
     assert!(size < 2_000 * Format::ALL.len(), "{size}");
 }

@@ -1,7 +1,7 @@
 //! Says whether the visitor has a token for a client, and otherwise how to get one.
 
 use cratekeeper_domain::Format;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{ClientSetup, FittingToken, Setup, TokenSource, setup_address};
 use crate::Frame;
@@ -12,7 +12,7 @@ const FORM: &str = "new-token";
 
 impl Setup {
     /// The form of all buttons on a page. Afterward, a link leads `back` to that page.
-    pub(super) fn token_form(&self, back: Option<&str>) -> Markup {
+    pub(super) fn token_form(&self, back: Option<&str>) -> Html {
         html! {
             @if let Some(id) = &self.next_token {
                 form id=(FORM) method="post" action="/setup" {
@@ -24,7 +24,7 @@ impl Setup {
     }
 
     /// The button for those who have not chosen a client yet. Empty if the visitor cannot create a token that clients can use.
-    pub(crate) fn token_button(&self) -> Markup {
+    pub(crate) fn token_button(&self) -> Html {
         html! {
             @if self.next_token.is_some() { (main_button()) }
             (self.token_form(None))
@@ -32,7 +32,7 @@ impl Setup {
     }
 
     /// The same button for a page that has the form already, or else where to get a token.
-    pub(super) fn token_offer(&self, frame: &Frame<'_>) -> Markup {
+    pub(super) fn token_offer(&self, frame: &Frame<'_>) -> Html {
         html! {
             div.token {
                 @if self.next_token.is_some() { (main_button()) }
@@ -47,11 +47,11 @@ impl Setup {
         frame: &Frame<'_>,
         client: &ClientSetup,
         to_publish: bool,
-    ) -> Markup {
+    ) -> Html {
         let format = client.format;
         let must_publish = to_publish && !self.only_reads;
         if !must_publish && !frame.members_only {
-            return Markup::default();
+            return Html::default();
         }
         let fitting = client.token.as_ref();
         html! {
@@ -78,7 +78,7 @@ impl Setup {
     }
 
     /// Says where a better token comes from, unless a button creates it.
-    fn advice(&self, frame: &Frame<'_>, back: &str) -> Markup {
+    fn advice(&self, frame: &Frame<'_>, back: &str) -> Html {
         let next = encode_value(back);
         html! {
             @match self.tokens_from {
@@ -91,20 +91,20 @@ impl Setup {
     }
 }
 
-fn your_token(token: &FittingToken) -> Markup {
+fn your_token(token: &FittingToken) -> Html {
     html! { "Your token" @if let Some(name) = &token.name { " “" (name) "”" } }
 }
 
-fn main_button() -> Markup {
+fn main_button() -> Html {
     html! { button.main form=(FORM) { "Create a token for this computer" } }
 }
 
-fn button(class: &str, format: Format, text: &str) -> Markup {
+fn button(class: &str, format: Format, text: &str) -> Html {
     html! { button class=(class) form=(FORM) name="format" value=(format.word()) { (text) } }
 }
 
 /// Where a visitor without a token gets one.
-pub(crate) fn first_token(frame: &Frame<'_>) -> Markup {
+pub(crate) fn first_token(frame: &Frame<'_>) -> Html {
     html! {
         @if frame.is_local() {
             "If you started this registry with " code { "cratekeeper dev" } ", your terminal shows which file contains the first one."

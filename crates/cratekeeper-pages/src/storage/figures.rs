@@ -3,12 +3,12 @@
 use cratekeeper_api::UsageLine;
 use cratekeeper_domain::format_size;
 use cratekeeper_domain::limits::FORECAST_DAYS;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::words::sentence;
 
 /// `notes` explain what the numbers lack.
-pub(crate) fn figures(line: &UsageLine, notes: &[String], has_rules: bool) -> Markup {
+pub(crate) fn figures(line: &UsageLine, notes: &[String], has_rules: bool) -> Html {
     let forecast = |bytes: Option<u64>| match bytes {
         Some(bytes) => html! { dd { (format_size(bytes)) } },
         None => html! { dd.pending { "Being computed" } },

@@ -3,7 +3,7 @@
 use cratekeeper_api::UsageDay;
 use cratekeeper_domain::format_size;
 use cratekeeper_domain::limits::DAY_MS;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::moment::day;
 
@@ -21,11 +21,11 @@ struct Point {
 }
 
 /// Empty if nothing was ever stored.
-pub(super) fn chart(days: &[UsageDay], quota_bytes: Option<u64>) -> Markup {
+pub(super) fn chart(days: &[UsageDay], quota_bytes: Option<u64>) -> Html {
     let points = points(days);
     let highest = points.iter().map(|it| it.bytes).max().unwrap_or_default();
     let (Some(first), Some(last), 1..) = (points.first(), points.last(), highest) else {
-        return Markup::default();
+        return Html::default();
     };
 
     // A distant quota would flatten the line.
@@ -71,7 +71,7 @@ fn points(days: &[UsageDay]) -> Vec<Point> {
 }
 
 /// Returns strips that end at a point. Browsers show its text next to the pointer.
-fn hints(points: &[Point], first_day: u64, width: u64) -> Markup {
+fn hints(points: &[Point], first_day: u64, width: u64) -> Html {
     let mut ends = points.to_vec();
     ends.reverse();
     ends.dedup_by(|earlier, later| later.day - earlier.day < width.div_ceil(HINTS_MAX));

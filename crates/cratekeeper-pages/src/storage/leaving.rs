@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Day, Format, PackageId, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::Neighbors;
 use crate::addresses::package_page;
@@ -50,7 +50,7 @@ pub(crate) fn releases(format: Format, count: u64) -> String {
 
 impl LeavingPackages {
     /// Empty if nothing will be removed.
-    pub(super) fn card(&self) -> Markup {
+    pub(super) fn card(&self) -> Html {
         html! {
             @if self.is_computing || self.total > 0 {
                 section.card.leaving #leaving {
@@ -65,7 +65,7 @@ impl LeavingPackages {
         }
     }
 
-    pub(super) fn list(&self) -> Markup {
+    pub(super) fn list(&self) -> Html {
         html! {
             @if self.is_computing { p.muted role="status" { (COMPUTING) } }
             @else {

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::Day;
 use cratekeeper_domain::words::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{QuotaUse, storage_address};
 use crate::diff::fitting;
@@ -23,11 +23,11 @@ pub struct StorageProblems {
 
 impl StorageProblems {
     /// Empty if all is well.
-    pub(crate) fn cards(&self) -> Markup {
+    pub(crate) fn cards(&self) -> Html {
         html! { (self.obstacles()) (self.quotas()) }
     }
 
-    fn obstacles(&self) -> Markup {
+    fn obstacles(&self) -> Html {
         let all = self.obstacles.iter().map(|(reason, until)| {
             let reason_shown = sentence(&cut(reason, LIST_BYTES_MAX / 4));
             html! { li { (reason_shown) @if let Some(until) = until { " " strong { "This ends on " (date(Day(*until))) "." } } } }
@@ -43,7 +43,7 @@ impl StorageProblems {
         }
     }
 
-    fn quotas(&self) -> Markup {
+    fn quotas(&self) -> Html {
         let all = self.quotas.iter().map(|quota| {
             let address = storage_address(Some(&quota.team), None);
             html! { li { div.about { a.name href=(address) { (quota.team) } } (quota.bar()) } }

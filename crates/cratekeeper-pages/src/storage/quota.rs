@@ -3,7 +3,7 @@
 use cratekeeper_api::{UsageLine, WAYS_TO_FREE_SPACE};
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{QuotaLevel, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::storage_address;
 use crate::Frame;
@@ -39,7 +39,7 @@ impl QuotaUse {
         }
     }
 
-    pub(super) fn bar(&self) -> Markup {
+    pub(super) fn bar(&self) -> Html {
         let level = self.level();
         html! {
             div.portion.quota.warn[level == QuotaLevel::Warning].bad[level == QuotaLevel::Full] {
@@ -50,7 +50,7 @@ impl QuotaUse {
     }
 
     /// Returns the bar, and when the quota will be full.
-    pub(super) fn outlook(&self, growth_bytes: i64) -> Markup {
+    pub(super) fn outlook(&self, growth_bytes: i64) -> Html {
         let left_bytes = self.quota_bytes.saturating_sub(self.used_bytes);
         let growth = u64::try_from(growth_bytes).unwrap_or_default();
         let days = left_bytes.saturating_mul(30).checked_div(growth);
@@ -63,7 +63,7 @@ impl QuotaUse {
     }
 
     /// Empty while the team has enough space. `with_link` leads to the page Storage of the team.
-    pub(crate) fn warning(&self, frame: &Frame<'_>, with_link: bool) -> Markup {
+    pub(crate) fn warning(&self, frame: &Frame<'_>, with_link: bool) -> Html {
         let is_full = self.level() == QuotaLevel::Full;
         html! {
             @if self.level() != QuotaLevel::Normal {

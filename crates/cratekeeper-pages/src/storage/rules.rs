@@ -3,7 +3,7 @@
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Login, RetentionRule, RetentionRules, RunSummary};
 use cratekeeper_formats::retention::rules_file;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::Frame;
 use crate::diff::fitting;
@@ -44,7 +44,7 @@ pub struct RetentionOverview {
 }
 
 impl RetentionOverview {
-    pub(super) fn card(&self, frame: &Frame<'_>) -> Markup {
+    pub(super) fn card(&self, frame: &Frame<'_>) -> Html {
         html! {
             section.card #rules {
                 h2 { "Retention rules" }
@@ -65,7 +65,7 @@ impl RetentionOverview {
         }
     }
 
-    fn run(&self, now_ms: u64) -> Markup {
+    fn run(&self, now_ms: u64) -> Html {
         html! {
             "The rules run once a day. "
             @if let Some(time_ms) = self.last_run_ms { "Last run: " (ago(now_ms, time_ms)) "." } @else { "No run has been recorded yet." }
@@ -74,7 +74,7 @@ impl RetentionOverview {
     }
 }
 
-fn first_steps(frame: &Frame<'_>) -> Markup {
+fn first_steps(frame: &Frame<'_>) -> Html {
     html! {
         p {
             "There are no rules yet, so every version stays forever. A rule removes old builds that no one downloads any more. "
@@ -90,7 +90,7 @@ fn first_steps(frame: &Frame<'_>) -> Markup {
 }
 
 /// Shows rules as `retention show` prints them.
-pub(crate) fn rule_list(rules: &[RetentionRule]) -> Markup {
+pub(crate) fn rule_list(rules: &[RetentionRule]) -> Html {
     let file = rules_file::render(&RetentionRules {
         ignore_downloads_by: Vec::new(),
         rules: rules.to_vec(),

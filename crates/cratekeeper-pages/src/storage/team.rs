@@ -3,9 +3,10 @@
 use cratekeeper_api::UsageLine;
 use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{TeamName, format_size};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{LeavingPackages, QuotaUse, figures, storage_address};
+use crate::html_size::HtmlSize;
 use crate::package::onward;
 use crate::refused_form::form_name;
 use crate::{Frame, RefusedForm};
@@ -29,7 +30,7 @@ impl TeamStorage {
         team: &TeamName,
         quota_bytes: Option<u64>,
         refused: &RefusedForm,
-    ) -> Markup {
+    ) -> Html {
         let leaving = &self.leaving;
         let growth_bytes = self.total.as_ref().map_or(0, |it| it.growth_bytes);
         let others = leaving.total.saturating_sub(leaving.packages.len());
@@ -44,11 +45,11 @@ impl TeamStorage {
             @if frame.visitor.is_some() { (onward(&storage_address(Some(team.as_str()), None), "All about the team's storage")) }
             @if frame.administers() { (quota_form(quota_bytes, refused)) }
         };
-        html! { @if !content.0.is_empty() { section.card.leaving #storage { h2 { "Storage" } (content) } } }
+        html! { @if !content.is_empty() { section.card.leaving #storage { h2 { "Storage" } (content) } } }
     }
 }
 
-fn quota_form(quota_bytes: Option<u64>, refused: &RefusedForm) -> Markup {
+fn quota_form(quota_bytes: Option<u64>, refused: &RefusedForm) -> Html {
     html! {
         (refused.reason("quota"))
         // The field stays empty, because the size that pages show is rounded.

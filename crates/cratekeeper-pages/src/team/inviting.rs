@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{Access, Login, Team, TeamName, TokenId};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::admin::invitation_form;
 use crate::setup::copyable;
@@ -39,7 +39,7 @@ impl InvitationOptions {
         frame: &Frame<'_>,
         teams: &[(&TeamName, &Team)],
         chosen: Option<&TeamName>,
-    ) -> Markup {
+    ) -> Html {
         html! {
             section.card #invite {
                 h2 { "Invite a colleague" }
@@ -55,7 +55,7 @@ impl InvitationOptions {
         }
     }
 
-    fn link(&self, frame: &Frame<'_>, teams: &[(&TeamName, &Team)]) -> Markup {
+    fn link(&self, frame: &Frame<'_>, teams: &[(&TeamName, &Team)]) -> Html {
         html! {
             p { "Send this link. The first sign-in with the company account creates the account here." }
             (copyable("Link", &format!("{}/login?next=/setup", frame.public_url)))
@@ -75,7 +75,7 @@ impl InvitationOptions {
     }
 
     /// Returns `admin or chris (Chris Miller)`.
-    fn whom(&self) -> Markup {
+    fn whom(&self) -> Html {
         let named = self.administrators.iter().map(|it| {
             html! { strong { (it.login) } @if let Some(name) = &it.name { " (" (name) ")" } }
         });
@@ -83,7 +83,7 @@ impl InvitationOptions {
     }
 }
 
-fn one_of<'a>(groups: impl Iterator<Item = &'a String>) -> Markup {
+fn one_of<'a>(groups: impl Iterator<Item = &'a String>) -> Html {
     let named = groups.take(NAMED_MAX).map(|group| html! { code { (group) } });
     alternatives(&named.collect::<Vec<_>>())
 }

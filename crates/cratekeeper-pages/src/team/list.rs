@@ -3,7 +3,7 @@
 use cratekeeper_domain::limits::LOGIN_CHARS_MAX;
 use cratekeeper_domain::words::{and_more, counted};
 use cratekeeper_domain::{Team, TeamName};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{InvitationOptions, groups_field};
 use crate::refused_form::form_name;
@@ -49,7 +49,7 @@ impl TeamsPage<'_> {
         frame.document("Teams", &content)
     }
 
-    fn addition(&self) -> Markup {
+    fn addition(&self) -> Html {
         let typed = |field| self.refused.typed("create", field);
         html! {
             section.card {
@@ -71,7 +71,7 @@ impl TeamsPage<'_> {
     }
 }
 
-fn card(title: &str, teams: &[(&TeamName, &Team)]) -> Markup {
+fn card(title: &str, teams: &[(&TeamName, &Team)]) -> Html {
     html! {
         @if !teams.is_empty() {
             section.card { h2 { (title) } ul.rows { @for (name, team) in teams { (team_row(name, team)) } } }
