@@ -48,7 +48,8 @@ impl Server {
         }
 
         // A client that hangs must not hold the lock.
-        let content = body.collect().await.map_err(|error| HttpError::new(error.into()))?;
+        let content =
+            body.collect().await.map_err(|error| HttpError::from_std_error(error.into()))?;
         let _writing = lock.write().await;
         self.service.call(Request::from_parts(head, Body::from(content.to_bytes()))).await
     }

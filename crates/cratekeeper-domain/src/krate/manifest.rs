@@ -509,6 +509,7 @@ mod tests {
         let validated = validate_with(&rules(), "repository = \"https://example.com\"", json!({}));
         let shown = validated.unwrap().facts.repository;
         assert_eq!(shown.as_deref(), Some("https://example.com"));
+        assert_snapshot!(refused("[features]\nx = { enables = [] }", json!({})), @"the feature `x` is a table, which only a nightly cargo can read; write it as a list");
         assert_snapshot!(refused("rust-version = \"newest\"", json!({})), @r#"cannot read the tarball's Cargo.toml: expected a version like "1.32""#);
     }
 

@@ -131,7 +131,7 @@ impl Component {
     /// Returns the version to compare with advisories, or `None` if the list has none.
     pub fn advisory_version(&self) -> Option<&str> {
         let version = self.source_version.as_deref().unwrap_or(&self.version);
-        Some(version).filter(|_| !self.version.is_empty())
+        (!self.version.is_empty()).then_some(version)
     }
 
     pub(super) fn is_valid(&self) -> bool {

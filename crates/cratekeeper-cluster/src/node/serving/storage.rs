@@ -40,9 +40,9 @@ pub(crate) async fn observe(node: Arc<Node>, recorder: Recorder) {
 }
 
 async fn keep_testing_uploads(node: &Node) {
-    for round in 1_u64.. {
+    for round in (1..=UPLOAD_TESTS_PER_ROUND).cycle() {
         sleep(UPLOAD_TEST_INTERVAL).await;
-        let is_due = round.is_multiple_of(UPLOAD_TESTS_PER_ROUND) && node.readiness().ready;
+        let is_due = round == UPLOAD_TESTS_PER_ROUND && node.readiness().ready;
         node.options.tarball_store.test_uploads(is_due).await;
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cargo_util_schemas::manifest::TomlManifest;
+use cargo_util_schemas::manifest::{FeatureDefinition, TomlManifest};
 
 use super::Rules;
 use crate::krate::version_facts::Dependency;
@@ -12,8 +12,14 @@ type Features = BTreeMap<String, Vec<String>>;
 
 pub(super) fn declared(manifest: &TomlManifest, rules: &Rules) -> Result<Features, Rejection> {
     let mut features = Features::new();
-    for (name, values) in manifest.features().into_iter().flatten() {
+    for (name, definition) in manifest.features().into_iter().flatten() {
         must_be_name(name.as_ref())?;
+        let FeatureDefinition::Array(values) = definition else {
+            return invalid(format!(
+                "the feature `{}` is a table, which only a nightly cargo can read; write it as a list",
+                shown(name.as_ref()),
+            ));
+        };
         if values.len() > rules.features_max {
             return invalid(format!(
                 "the feature `{}` enables too many others: {}, maximum {}",

@@ -152,7 +152,8 @@ mod tests {
     #[test]
     fn the_last_tiles_determine_the_root() {
         let leaves: Vec<Hash> = (0..1000_u32).map(|it| leaf(&it.to_be_bytes())).collect();
-        let above: Vec<Hash> = leaves.chunks_exact(256).map(defined_root).collect();
+        let above: Vec<Hash> =
+            leaves.as_chunks::<256>().0.iter().map(|tile| defined_root(tile)).collect();
         for size in [1, 2, 3, 7, 255, 256, 257, 512, 777, 1000] {
             let edge = Tile::edge(size).map(|tile| {
                 let level = [&leaves, &above][tile.level as usize];
