@@ -194,9 +194,9 @@ async fn a_lagging_node_never_serves_older_index_files() {
         ground.heals(3).await;
         acknowledged.extend(workload.finish().await);
     }
-    for place in 0..3 {
-        ground.cluster.nodes[place].stop().await;
-        ground.cluster.nodes[place].start_and_wait().await;
+    for node in &mut ground.cluster.nodes[..3] {
+        node.stop().await;
+        node.start_and_wait().await;
         coverage.injected(kinds[1]);
     }
     ground.heals(3).await;

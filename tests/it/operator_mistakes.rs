@@ -117,9 +117,9 @@ async fn a_forgotten_restore_setting_never_replaces_live_nodes() {
     }
     cluster.wait_voters(3).await;
     assert_eq!(versions(&cluster, 0, "kept").await, 2);
-    for place in 0..3 {
-        cluster.nodes[place].stop().await;
-        cluster.nodes[place].start_and_wait().await;
+    for node in &mut cluster.nodes {
+        node.stop().await;
+        node.start_and_wait().await;
     }
 }
 

@@ -78,7 +78,6 @@ impl Board {
     }
 
     /// Writes a line with the current time to the trace, and to standard error if `loud` is set.
-    #[expect(clippy::print_stderr, reason = "shown only on request")]
     pub(crate) fn say(&self, line: &str) {
         if self.loud {
             eprintln!("{:>12.3} {line}", self.now().as_secs_f64());

@@ -177,7 +177,6 @@ fn tame(arguments: &Arguments) -> anyhow::Result<SimClocksGuard> {
     Ok(clocks)
 }
 
-#[expect(clippy::print_stdout, reason = "this is what the program says")]
 fn print(line: &str) {
     if !line.is_empty() {
         println!("{line}");

@@ -144,7 +144,8 @@ impl GoUpstream {
         let mut leaves = self.leaves.lock();
         let number = leaves.len();
         leaves.extend(records.iter().map(|it| hash(&[&[0], it.as_bytes()])));
-        let above: Vec<Hash> = leaves.chunks_exact(WIDTH).map(root).collect();
+        let (full_tiles, _) = leaves.as_chunks::<WIDTH>();
+        let above: Vec<Hash> = full_tiles.iter().map(|tile| root(tile)).collect();
         for (level, hashes) in [&*leaves, &above].into_iter().enumerate() {
             for (index, tile) in hashes.chunks(WIDTH).enumerate() {
                 let mut path = format!("tile/8/{level}/{index:03}");

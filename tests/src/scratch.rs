@@ -97,7 +97,6 @@ pub fn figure(what: &str, value: impl std::fmt::Display) {
 }
 
 /// Prints one line of a test's report.
-#[expect(clippy::print_stdout, reason = "a test reports through its output")]
 pub fn say(line: &str) {
     println!("{line}");
 }

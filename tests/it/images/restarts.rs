@@ -14,9 +14,9 @@ async fn pushes_and_pulls_continue_while_nodes_restart() {
     let image = cluster.admin().image("platform/api");
     let ended = AtomicBool::new(false);
     let restarts = async {
-        for node in 0..amount(1, 3) {
-            cluster.nodes[node].stop().await;
-            cluster.nodes[node].start_and_wait().await;
+        for node in &mut cluster.nodes[..amount(1, 3)] {
+            node.stop().await;
+            node.start_and_wait().await;
         }
         ended.store(true, Relaxed);
     };
