@@ -8,7 +8,7 @@ use cratekeeper_domain::rejection::too_large;
 use cratekeeper_domain::{Rejection, shown};
 use flate2::read::MultiGzDecoder;
 
-use super::specification::Specification;
+use super::specification::{Specification, read_yaml};
 use crate::archive::hashed::HashingReader;
 use crate::archive::paths::Paths;
 use crate::archive::{Arrival, tar, unpacked_bytes_max};
@@ -100,7 +100,7 @@ pub(super) fn read_small(packed: impl Read) -> Result<String, Rejection> {
 
 fn checksums(text: &str) -> Result<BTreeMap<String, String>, Rejection> {
     let mut checksums: BTreeMap<String, BTreeMap<String, String>> =
-        serde_saphyr::from_str(text).map_err(|_| corrupt("its checksums are not YAML"))?;
+        read_yaml(text).map_err(|_| corrupt("its checksums are not YAML"))?;
     Ok(checksums.remove("SHA256").unwrap_or_default())
 }
 

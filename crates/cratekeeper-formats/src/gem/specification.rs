@@ -133,10 +133,11 @@ impl Specification {
     }
 }
 
-/// Reads some fields of a description, which also lists all files of the gem.
+/// Reads YAML of a gem with bounded memory. A description also lists all files.
 pub(super) fn read_yaml<T: DeserializeOwned>(text: &str) -> Result<T, serde_saphyr::Error> {
     let options = serde_saphyr::options! {
         budget: serde_saphyr::budget! {
+            max_nodes: 250_000,
             max_recorded_anchor_bytes: 4 * 1024 * 1024,
             max_recorded_anchor_events: 100_000,
         },

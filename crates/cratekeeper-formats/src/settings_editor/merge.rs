@@ -36,7 +36,8 @@ pub(super) fn merge(
         text.extend([line, if line.ends_with('\n') { "" } else { end }]);
     };
     let mut disabled = Vec::new();
-    for step in capture_diff_slices(Algorithm::Myers, &old, &new) {
+    // Only a minimal diff disables no line that could stay.
+    for step in capture_diff_slices(Algorithm::RawMyers, &old, &new) {
         let (tag, old_range, new_range) = step.as_tag_tuple();
         if tag == DiffTag::Equal {
             with_ends[old_range].iter().copied().for_each(&mut push);
