@@ -185,7 +185,7 @@ fn situations(grace: Duration) -> Vec<(&'static str, Model)> {
         ("has waited 20 s for a slow election", delayed),
         ("has had no quorum for 3 s", without_quorum(3)),
         ("has had no quorum for 20 s", without_quorum(20)),
-        ("the same, and blob storage has not answered for 11 s", unread),
+        ("has had no quorum for 31 s, and no answer from blob storage for 11 s", unread),
         ("has had no quorum for longer than any grace period", without_quorum(101)),
         ("is partitioned", partitioned),
         ("is catching up after its start", Model::started(grace)),
