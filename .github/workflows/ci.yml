@@ -68,9 +68,9 @@ jobs:
       # scripts/setup builds Helm and other tools with it.
       - uses: actions/setup-go@4b73464bb391d4059bd26b0524d20df3927bd417 # v6.3.0
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
-      # With it, scripts/setup installs RocksDB, npm and the scanners. Maven comes from Debian.
+      # With it, scripts/setup installs RocksDB, npm, Java, Maven and the scanners.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none

@@ -56,7 +56,7 @@ fn for_github(frame: &Frame<'_>, id: &PackageId) -> String {
     let run = format!("\n      - run: |{}", lines("          ", &commands));
     if id.format() == Format::Npm {
         return format!(
-            "{start}\n      - uses: actions/setup-node@v5\n        with: {{ node-version: 24 }}{run}"
+            "{start}\n      - uses: actions/setup-node@v5\n        with: {{ node-version: 26 }}{run}"
         );
     }
 
@@ -91,7 +91,7 @@ impl Steps {
         match id.format() {
             Format::Crate => Steps::of_crate(frame),
             Format::Npm => Steps::new(
-                "node:24",
+                "node:26",
                 "NPM_ID_TOKEN",
                 [format!("npm publish --registry {url}/npm/")],
             ),
