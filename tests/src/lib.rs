@@ -1,11 +1,6 @@
 //! The harness of the integration tests. It runs the real binary as separate processes, a load balancer, an S3 server and cargo.
 //! Its functions panic with a message if something fails that must work. They return the results that a test checks.
 
-// The library needs these only for the features that they turn on. `Cargo.toml` gives the reasons.
-#[cfg(feature = "faults")]
-use cratekeeper_cluster as _;
-use {cargo_metadata as _, proptest as _, turmoil as _};
-
 mod balancer;
 mod binary;
 mod bridge;

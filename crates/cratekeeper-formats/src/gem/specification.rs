@@ -295,7 +295,7 @@ summary:
         assert_snapshot!(shown(&NEW.replace("x86_64-linux", "a b")), @"invalid platform `a b`: expected something like `x86_64-linux`");
         assert_snapshot!(shown(&NEW.replace("\"~>\"", "\"~\"")), @"invalid version requirement `~`: expected something like `~> 1.2`");
         assert_snapshot!(shown(&NEW.replace("name: acme_dep", "name: \"a:b\"")), @"invalid name `a:b` of a gem: expected a name such as `acme_kit`");
-        assert_snapshot!(shown(&NEW.replace("name: acme_kit", "")), @"cannot read the gem's description: error: line 51 column 1: missing field `name`");
+        assert_snapshot!(shown(&NEW.replace("name: acme_kit", "")), @"cannot read the gem's description: error: line 3 column 1: missing field `name`");
         assert_snapshot!(shown("a: ["), @"cannot read the gem's description: error: line 1 column 4: unclosed bracket '['");
     }
 }
