@@ -165,7 +165,7 @@ fn runs_build_script(folder: &Path) -> bool {
     let mut processes = fs::read_dir("/proc").expect("Linux has it").flatten();
     processes.any(|process| {
         let program = fs::read_link(process.path().join("exe")).unwrap_or_default();
-        program.starts_with(&folder) && program.to_string_lossy().contains("build-script")
+        program.starts_with(&folder) && program.ends_with("build_script_build")
     })
 }
 
