@@ -12,7 +12,8 @@ use cratekeeper_domain::{Rejection, UpstreamName};
 use cratekeeper_mirror::RefusedVersion;
 use http::StatusCode;
 pub(crate) use rendering::{
-    ErrorBody, NPM_NOTICE, add_outage_note, outcome_of, pass_on_throttling, render, with_detail,
+    ErrorBody, NPM_NOTICE, PROBLEM_JSON, add_outage_note, outcome_of, pass_on_throttling, render,
+    with_detail,
 };
 pub use rendering::{asks_for_token, panicked, unexplained};
 pub(crate) use success::{accepted, created, no_content, partial, temporarily_at};

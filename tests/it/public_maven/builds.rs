@@ -56,7 +56,7 @@ async fn builds(program: &str, goals: &str) -> Option<Cluster> {
     };
     tokio::join!(build(&alice), killing);
     write_project(&alice, YOUNG);
-    // Maven 4 prints only the status.
+    // This release of Maven 4 prints only the status.
     let refusal = if program == "mvn" { "a day old" } else { "403" };
     alice.refused(&command, &[refusal]).await;
 

@@ -22,6 +22,7 @@ use crate::limits::RETRY_AFTER_SECONDS;
 const X_CACHE: HeaderName = HeaderName::from_static("x-cache");
 /// npm prints this header of any answer.
 pub(crate) const NPM_NOTICE: HeaderName = HeaderName::from_static("npm-notice");
+pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
 
 /// What clients show of an error.
 #[derive(Clone, Copy)]
@@ -33,6 +34,8 @@ pub(crate) enum ErrorBody {
     JsonAndNotice(fn(StatusCode, Option<&'static str>, &str) -> String),
     /// The body, or the reason phrase of the status, which therefore repeats the message.
     Text,
+    /// The `detail` of RFC 9457. Since 3.10, Maven asks for it, and shows no reason phrase.
+    Problem,
 }
 
 /// The body for cargo and for clients of the API.
@@ -177,7 +180,11 @@ pub(crate) fn render(mut response: Response, request_id: &str, body: ErrorBody) 
             }
             (body(status, code, &sentence), "application/json")
         }
-        ErrorBody::Text => {
+        // Maven takes every problem for a failure, but a missing file must send it on to the next repository.
+        ErrorBody::Problem if !matches!(status, StatusCode::NOT_FOUND | StatusCode::GONE) => {
+            (json!({ "status": status.as_u16(), "detail": sentence }).to_string(), PROBLEM_JSON)
+        }
+        ErrorBody::Text | ErrorBody::Problem => {
             if let Some(reason) = reason_phrase(&sentence) {
                 response.extensions_mut().insert(reason);
             }
@@ -319,6 +326,16 @@ mod tests {
         let response = render(error, "0a0b", ErrorBody::Text);
         let reason = response.extensions().get::<ReasonPhrase>();
         assert_eq!(reason.expect("a reason").as_bytes(), b"`?` is?no name");
+    }
+
+    #[test]
+    fn a_missing_file_is_no_problem_for_maven() {
+        let content_type = |status: StatusCode| {
+            render(status.into_response(), "0a0b", ErrorBody::Problem).headers()[CONTENT_TYPE]
+                .clone()
+        };
+        assert_eq!(content_type(StatusCode::FORBIDDEN), PROBLEM_JSON);
+        assert_eq!(content_type(StatusCode::NOT_FOUND), "text/plain; charset=utf-8");
     }
 
     #[test]

@@ -69,6 +69,7 @@ pub async fn envelope(
 
     let version = request.version();
     let protocol = Protocol::of(app, &request);
+    let error_body = protocol.error_body(request.headers());
     let is_browser = is_browser(request.headers());
     let is_npm =
         request.headers().get(USER_AGENT).is_some_and(|it| it.as_bytes().starts_with(b"npm/"));
@@ -84,7 +85,7 @@ pub async fn envelope(
     if matches!(protocol, Protocol::Images) {
         error::pass_on_throttling(&mut response);
     }
-    response = span.in_scope(|| error::render(response, active.id(), protocol.error_body()));
+    response = span.in_scope(|| error::render(response, active.id(), error_body));
     if is_npm && matches!(protocol, Protocol::Npm) {
         // npm prints both the status line and the body, so it would show the message twice.
         response.extensions_mut().remove::<ReasonPhrase>();

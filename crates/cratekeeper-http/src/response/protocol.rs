@@ -9,7 +9,7 @@ use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderMap, Method, Request, StatusCode};
 use serde_json::json;
 
-use crate::error::{ErrorBody, with_detail};
+use crate::error::{ErrorBody, PROBLEM_JSON, with_detail};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
@@ -117,12 +117,13 @@ impl Protocol {
         }
     }
 
-    pub(crate) fn error_body(self) -> ErrorBody {
+    pub(crate) fn error_body(self, request: &HeaderMap) -> ErrorBody {
         match self {
             Protocol::Cargo => ErrorBody::Json(with_detail),
             Protocol::Images => ErrorBody::Json(with_code),
             Protocol::Npm => ErrorBody::JsonAndNotice(with_error),
             Protocol::Exchange => ErrorBody::Json(with_description),
+            Protocol::Packages if accepts(request, PROBLEM_JSON) => ErrorBody::Problem,
             Protocol::Packages => ErrorBody::Text,
         }
     }
@@ -136,8 +137,12 @@ pub(crate) fn is_below(path: &str, start: &str) -> bool {
 
 /// Returns whether a client of npm packages has sent this. npm names its command, and all of them ask for documents that no other client knows.
 fn is_from_npm(headers: &HeaderMap) -> bool {
+    headers.contains_key("npm-command") || accepts(headers, ABBREVIATED)
+}
+
+fn accepts(headers: &HeaderMap, media_type: &str) -> bool {
     let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
-    headers.contains_key("npm-command") || accept.is_some_and(|it| it.contains(ABBREVIATED))
+    accept.is_some_and(|it| it.contains(media_type))
 }
 
 /// Returns whether a path begins with an npm package such as `@acme/ui`. Nothing else does.
@@ -231,7 +236,7 @@ mod tests {
 
     #[test]
     fn errors_of_images_have_a_code() {
-        let ErrorBody::Json(body) = Protocol::Images.error_body() else {
+        let ErrorBody::Json(body) = Protocol::Images.error_body(&HeaderMap::new()) else {
             panic!("it is JSON");
         };
         let sentence = "a \"word\"";
