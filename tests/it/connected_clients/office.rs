@@ -9,7 +9,7 @@ use cratekeeper_tests::{
     Authority, CertificateFiles, Client, ClientNetwork, Cluster, Gem, GemUpstream, GoUpstream,
     ImageUpstream, Leaf, MavenUpstream, NpmPackage, NpmUpstream, Package, PackageUser,
     PypiUpstream, Reply, Setup, Upstream, UpstreamFault, Wheel, cratekeeper, digest_of,
-    small_image, zip,
+    installed_tool, small_image, zip,
 };
 use reqwest::Method;
 
@@ -245,7 +245,7 @@ fn secure(cluster: &mut Cluster) -> CertificateFiles {
     cluster.nodes[0].secure(&files, &authority.pem);
 
     // Without Java, the test is skipped later.
-    let _ = std::process::Command::new("keytool")
+    let _ = std::process::Command::new(installed_tool("keytool").unwrap_or_default())
         .args("-importcert -noprompt -storetype JKS -storepass public -file".split(' '))
         .arg(&files.ca)
         .arg("-keystore")
