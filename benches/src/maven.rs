@@ -13,43 +13,10 @@ use super::report::{Demand, Row};
 const POM: &str = include_str!("../../tests/projects/maven/spring-boot/pom.xml");
 const APP: &str = include_str!("../../tests/projects/maven/spring-boot/src/main/java/App.java");
 
-/// Since 3.9, Maven takes checksums from a header. Debian 12 has an older one, which requests each as a file.
-const CURRENT: &str = "3.9.16";
-
-struct Maven {
-    name: &'static str,
-    program: PathBuf,
-}
-
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
-    let installed = Maven { name: "installed", program: "mvn".into() };
-    let mut rows = compare(effort, &current()?).await?;
-    rows.extend(compare(effort, &installed).await?);
-    Ok(rows)
-}
-
-/// Installs it on the first call.
-fn current() -> anyhow::Result<Maven> {
-    let program = tools()?.join(format!("apache-maven-{CURRENT}/bin/mvn"));
-    if !program.exists() {
-        let scratch = tempfile::tempdir()?;
-        let mut unpack = Command::new("mvn");
-        unpack
-            .current_dir(scratch.path())
-            .args(["--batch-mode", "--quiet", "-Dmaven.repo.local=repository"])
-            .arg("org.apache.maven.plugins:maven-dependency-plugin:3.9.0:unpack")
-            .arg(format!("-Dartifact=org.apache.maven:apache-maven:{CURRENT}:zip:bin"))
-            .arg(format!("-DoutputDirectory={}", tools()?.display()));
-        output(&mut unpack)?;
-        output(Command::new("chmod").arg("+x").arg(&program))?;
-    }
-    Ok(Maven { name: CURRENT, program })
-}
-
-async fn compare(effort: &Effort, maven: &Maven) -> anyhow::Result<Vec<Row>> {
     let directory = tempfile::tempdir()?;
     let scratch = directory.path();
-    let root = public_copy(maven)?;
+    let root = public_copy()?;
     let nginx = Nginx::start(scratch, &root, &Certificate::write(scratch)?, None, None).await?;
     let public = format!("http://{}/", nginx.http);
     let upstreams = format!("[maven]\nformat = 'maven'\nindex = '{public}'\n");
@@ -63,27 +30,27 @@ async fn compare(effort: &Effort, maven: &Maven) -> anyhow::Result<Vec<Row>> {
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;
     let mirror = format!("http://{}/maven/", nodes.nodes[0].http);
     let project = client_directory()?;
-    let seconds = |url: &str| verify(maven, project.path(), Some(url));
+    let seconds = |url: &str| verify(project.path(), Some(url));
     let filling = [(seconds(&mirror)?, seconds(&public)?)];
     // The second build fills the memory cache.
     seconds(&mirror)?;
     nodes.nodes[0].process()?.idle().await?;
     let rounds = effort.alternate(|| seconds(&mirror), || seconds(&public))?;
-    let what = format!("first `mvn verify` of a Spring Boot app ({})", maven.name);
+    let what = "first `mvn verify` of a Spring Boot app";
     let while_filling = format!("{what}, while the mirror is empty");
     Ok(vec![
-        Row::close(&what, "nginx", &rounds, Demand::AtMost(1.0)),
+        Row::close(what, "nginx", &rounds, Demand::AtMost(1.0)),
         Row::paired(while_filling, "s", "nginx", &filling, Demand::Nothing),
     ])
 }
 
 /// Returns the files that the app needs, with their checksums. They come once from Maven Central.
-fn public_copy(maven: &Maven) -> anyhow::Result<PathBuf> {
-    let copy = tools()?.join(format!("public-maven-{}", maven.name));
+fn public_copy() -> anyhow::Result<PathBuf> {
+    let copy = tools()?.join("public-maven");
     if !copy.exists() {
         let project = tempfile::tempdir_in(tools()?)?;
         let repository = project.path().join("repository");
-        verify(maven, project.path(), None)?;
+        verify(project.path(), None)?;
         // nginx sends these times, and the mirror would refuse young versions.
         let touch = ["-exec", "touch", "--date=2020-01-01", "{}", "+"];
         output(Command::new("find").arg(&repository).args(touch))?;
@@ -93,7 +60,7 @@ fn public_copy(maven: &Maven) -> anyhow::Result<PathBuf> {
 }
 
 /// Builds the app with an empty local repository, and returns the seconds.
-fn verify(maven: &Maven, project: &Path, mirror: Option<&str>) -> anyhow::Result<f64> {
+fn verify(project: &Path, mirror: Option<&str>) -> anyhow::Result<f64> {
     let sources = project.join("src/main/java");
     std::fs::create_dir_all(&sources)?;
     std::fs::write(sources.join("App.java"), APP)?;
@@ -106,7 +73,7 @@ fn verify(maven: &Maven, project: &Path, mirror: Option<&str>) -> anyhow::Result
     let mut remove = Command::new("rm");
     remove.args(["-rf", "repository", "target"]);
     output(remove.current_dir(project))?;
-    let mut build = Command::new(&maven.program);
+    let mut build = Command::new("mvn");
     build
         .current_dir(project)
         .args(["--batch-mode", "--quiet", "--strict-checksums"])
