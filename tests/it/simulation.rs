@@ -203,6 +203,12 @@ fn assert_levels_off(days: &[Value], interval: usize) {
         let percent = 100 * sum_from(2 * third) / sum_from(third);
         figure("space in the third year, in percent of the second", percent);
         assert!(percent <= 115, "{days:?}");
+
+        // The event log is permanent. Steady growth gives 150, and one merge of segments adds less than 50.
+        let events_on = |day: usize| bytes(&days[day - 1], "saved_event_bytes");
+        let event_percent = 100 * events_on(3 * third) / events_on(2 * third);
+        figure("saved events after three years, in percent of those after two", event_percent);
+        assert!(event_percent < 200, "{days:?}");
     }
 }
 

@@ -102,12 +102,15 @@ pub(crate) fn table(days: &[Day]) -> String {
         return String::new();
     }
     let mut table = String::from(
-        "| day | builds so far | objects | their bytes | bytes of everything else |\n|---|---|---|---|---|\n",
+        "| day | builds so far | objects | their bytes | bytes of saved events | bytes of everything else |\n|---|---|---|---|---|---|\n",
     );
     for (number, Day { builds, used }) in (1..).zip(days) {
-        let (objects, bytes, other) = (used.objects, used.object_bytes, used.other_bytes);
+        let Used { objects, object_bytes, saved_event_bytes, other_bytes } = used;
         // Writing to a string cannot fail.
-        let _ = writeln!(table, "| {number} | {builds} | {objects} | {bytes} | {other} |");
+        let _ = writeln!(
+            table,
+            "| {number} | {builds} | {objects} | {object_bytes} | {saved_event_bytes} | {other_bytes} |"
+        );
     }
     table
 }

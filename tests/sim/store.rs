@@ -85,6 +85,8 @@ pub(crate) struct Store {
 pub(crate) struct Used {
     pub(crate) objects: usize,
     pub(crate) object_bytes: usize,
+    /// The copy of the event log, which no rule shortens.
+    pub(crate) saved_event_bytes: usize,
     /// Of records, and of files by checksum.
     pub(crate) other_bytes: usize,
 }
@@ -190,6 +192,9 @@ impl Store {
                 Some(name) if name.starts_with("images/") => {
                     used.objects += 1;
                     used.object_bytes += stored.bytes.len();
+                }
+                Some(name) if name.starts_with("events/") => {
+                    used.saved_event_bytes += stored.bytes.len();
                 }
                 Some(_) => used.other_bytes += stored.bytes.len(),
                 None => {}
