@@ -9,6 +9,7 @@ pub(crate) mod membership;
 pub(crate) mod peer_requests;
 pub(crate) mod serving;
 pub(crate) mod startup;
+mod ticker;
 pub(crate) mod write;
 
 use std::io;

@@ -8,11 +8,11 @@ use std::time::{Duration, SystemTime};
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Command, CrateCommand, ImageChange, PackageChange, UpstreamCommand};
-use tokio::time::{MissedTickBehavior, interval};
 
 use crate::certificates::first_expiry_ms;
 use crate::disk_condition::DiskCondition;
 use crate::disk_space::{Room, look};
+use crate::node::ticker::Ticker;
 use crate::node::{JoinedNode, Node};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -71,13 +71,10 @@ impl Node {
 }
 
 pub(crate) async fn watch_room(node: Arc<Node>) {
-    let mut ticks = interval(CHECK_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    for round in 1_u64.. {
-        tokio::select! {
-            () = node.stopping.cancelled() => return,
-            _ = ticks.tick() => {}
-        }
+    let mut ticker = Ticker::new(CHECK_INTERVAL, &node.stopping);
+    let mut round = 0_u64;
+    while ticker.tick().await {
+        round += 1;
         let before = node.room();
         let probes = round % CHECKS_PER_PROBE == 0 && !cfg!(feature = "simulation");
         let (room, free_disk_bytes) = node.look_for_room(probes).await;

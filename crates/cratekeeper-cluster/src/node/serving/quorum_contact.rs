@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use cratekeeper_state::LogIndex;
 use openraft::async_runtime::WatchReceiver;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
+use tokio::time::{Instant, sleep_until};
 
 use super::observing::moment;
 use crate::api::Delay;
 use crate::node::gauges::age;
 use crate::node::leadership::leader::Search;
+use crate::node::ticker::Ticker;
 use crate::node::write::visible::LEADER_APPLY_TIMEOUT;
 use crate::node::{JoinedNode, Node};
 use crate::peer::{Confirmation, NoQuorum};
@@ -36,13 +37,8 @@ pub(crate) async fn confirm(node: Arc<Node>) {
     } else {
         Confirmation::Now
     };
-    let mut ticks = interval(CONFIRM_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        tokio::select! {
-            () = node.stopping.cancelled() => return,
-            _ = ticks.tick() => {}
-        }
+    let mut ticker = Ticker::new(CONFIRM_INTERVAL, &node.stopping);
+    while ticker.tick().await {
         let asked = Instant::now();
         let deadline = asked + BARRIER_TIMEOUT;
         if let Ok(answer) = node.read_index(confirmation, deadline).await

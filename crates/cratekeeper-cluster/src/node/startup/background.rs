@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use openraft::async_runtime::WatchReceiver;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
+use tokio::time::{Instant, sleep_until};
 
 use crate::api::Failure;
 use crate::node::Node;
@@ -21,6 +21,7 @@ use crate::node::serving::give_way;
 use crate::node::serving::missing_voters;
 use crate::node::serving::quorum_contact;
 use crate::node::serving::{announcing, confirmed_file};
+use crate::node::ticker::Ticker;
 use crate::raft_types::ServerMetrics;
 use crate::serving::Observation;
 
@@ -165,13 +166,8 @@ async fn watch_raft(node: Arc<Node>) {
 
 /// Stops the node after a failed flush or compaction. RocksDB would still serve reads, but lose new writes.
 async fn watch_storage(node: Arc<Node>) {
-    let mut ticks = interval(STORAGE_CHECK_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        tokio::select! {
-            () = node.stopping.cancelled() => return,
-            _ = ticks.tick() => {}
-        }
+    let mut ticker = Ticker::new(STORAGE_CHECK_INTERVAL, &node.stopping);
+    while ticker.tick().await {
         node.mend_snapshot().await;
         let met = node.meet_background_errors();
         if node.stop_if_corrupt() {
@@ -186,13 +182,8 @@ async fn watch_storage(node: Arc<Node>) {
 
 /// The leader's work on the membership. Some steps wait for other nodes.
 async fn look_after_members(node: Arc<Node>) {
-    let mut ticks = interval(MEMBERSHIP_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        tokio::select! {
-            () = node.stopping.cancelled() => return,
-            _ = ticks.tick() => {}
-        }
+    let mut ticker = Ticker::new(MEMBERSHIP_INTERVAL, &node.stopping);
+    while ticker.tick().await {
         node.promote_learners().await;
         node.complete_removals().await;
         node.raise_feature_level().await;
@@ -201,13 +192,8 @@ async fn look_after_members(node: Arc<Node>) {
 
 /// Notices that this node was removed, or that an announced removal does not happen.
 async fn watch_membership(node: Arc<Node>) {
-    let mut ticks = interval(MEMBERSHIP_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        tokio::select! {
-            () = node.stopping.cancelled() => return,
-            _ = ticks.tick() => {}
-        }
+    let mut ticker = Ticker::new(MEMBERSHIP_INTERVAL, &node.stopping);
+    while ticker.tick().await {
         node.ask_whether_removed().await;
         if node.was_removed().await {
             node.note_removal();
@@ -220,13 +206,8 @@ async fn watch_membership(node: Arc<Node>) {
 /// Compares the history with the leader's, and on the leader the clocks of all nodes. Also tests the network.
 async fn compare(node: Arc<Node>) {
     let mut warnings = BTreeSet::new();
-    let mut ticks = interval(COMPARE_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        tokio::select! {
-            () = node.stopping.cancelled() => return,
-            _ = ticks.tick() => {}
-        }
+    let mut ticker = Ticker::new(COMPARE_INTERVAL, &node.stopping);
+    while ticker.tick().await {
         node.compare_history().await;
         node.compare_clocks(&mut warnings);
         node.stopping.run_until_cancelled(node.check_large_messages()).await;
