@@ -1,5 +1,6 @@
 //! What requests of all formats share: the caller and its rights, the client's address, the query, and the body.
 
+pub mod accept;
 pub(crate) mod authorization;
 pub mod body;
 pub mod browser;

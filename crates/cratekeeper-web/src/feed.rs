@@ -12,6 +12,7 @@ use cratekeeper_domain::{
 };
 use cratekeeper_http::error::{ApiError, asks_for_token, not_modified};
 use cratekeeper_http::limits::FEED_CHANGES_MAX;
+use cratekeeper_http::request::accept::accepts;
 use cratekeeper_http::request::caller::{Caller, visibility_for};
 use cratekeeper_http::request::extractors::KnownReader;
 use cratekeeper_http::request::lookup::no_package;
@@ -25,8 +26,8 @@ use cratekeeper_services::releases::new_versions;
 use http::header::{CONTENT_TYPE, ETAG, VARY, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderValue, Uri};
 
+use super::PageState;
 use super::visit::Visit;
-use super::{PageState, accepts};
 
 /// What decides which packages a reader can see, in addition to the reading limits: the login, whether it is an administrator, its groups, and the
 /// patterns of a credential that can only read some packages.

@@ -203,9 +203,3 @@ fn prefers_html(headers: &HeaderMap) -> bool {
     let mut types = accept.unwrap_or_default().split(',');
     types.any(|media_type| media_type.trim() == "text/html")
 }
-
-/// Returns whether the client names this media type. Browsers name `text/html`.
-fn accepts(headers: &HeaderMap, media_type: &str) -> bool {
-    let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
-    accept.is_some_and(|accept| accept.contains(media_type))
-}

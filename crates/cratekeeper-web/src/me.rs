@@ -12,6 +12,7 @@ use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Account, Credential, Format, Grant, TeamName, TokenId};
 use cratekeeper_http::api::{accounts, tokens};
 use cratekeeper_http::error::{ApiError, see_other};
+use cratekeeper_http::request::accept::accepts;
 use cratekeeper_http::request::caller::Caller;
 use cratekeeper_pages::{AccountPage, TokenOutcome};
 use http::HeaderMap;
@@ -19,7 +20,7 @@ use http::header::AUTHORIZATION;
 
 use super::sign_in::show_form;
 use super::visit::{AnyVisit, Visit};
-use super::{PageState, accepts, setup};
+use super::{PageState, setup};
 
 /// Get help with tokens, or the caller's account.
 ///

@@ -13,7 +13,7 @@ use cratekeeper_domain::Scope;
 use cratekeeper_services::app::App;
 use cratekeeper_wire::EventKind;
 use futures::{Stream, StreamExt, stream};
-use http::header::{ACCEPT, CACHE_CONTROL};
+use http::header::CACHE_CONTROL;
 use http::{HeaderMap, HeaderName, Uri};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::timeout;
@@ -21,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::error::ApiError;
 use crate::limits::{EVENT_STREAM_BATCH, EVENT_STREAM_RECHECK, EVENT_STREAMS_MAX};
+use crate::request::accept::accepts;
 use crate::request::caller::Caller;
 use crate::request::extractors::Admin;
 use crate::request::query::{ListQuery, limit, number};
@@ -96,11 +97,7 @@ fn page(app: &App, after: u64, limit: usize) -> Result<Json<EventList>, ApiError
 }
 
 fn stays_open(headers: &HeaderMap) -> bool {
-    headers
-        .get_all(ACCEPT)
-        .iter()
-        .filter_map(|value| value.to_str().ok())
-        .any(|value| value.contains("text/event-stream"))
+    accepts(headers, "text/event-stream")
 }
 
 /// Returns the position at which a client resumes its stream. It takes precedence over `after`, because the URL is still that of
@@ -199,7 +196,7 @@ mod tests {
     fn an_event_stream_resumes_after_the_last_event_id() {
         let mut headers = HeaderMap::new();
         assert!(!stays_open(&headers));
-        headers.insert(ACCEPT, HeaderValue::from_static("text/event-stream, */*"));
+        headers.insert(http::header::ACCEPT, HeaderValue::from_static("text/event-stream, */*"));
         headers.insert(LAST_EVENT_ID, HeaderValue::from_static("41"));
         assert!(stays_open(&headers));
         assert_eq!(resumed_at(&headers), Some(41));

@@ -18,7 +18,7 @@ use cratekeeper_formats::npm::path::{self, Part};
 use cratekeeper_formats::npm::search::{SearchHit, results};
 use cratekeeper_formats::package::PackageListing;
 use cratekeeper_services::app::App;
-use http::header::{ACCEPT, CONTENT_TYPE, VARY};
+use http::header::{CONTENT_TYPE, VARY};
 use http::{HeaderValue, Uri};
 use serde_json::{Value, json};
 
@@ -29,6 +29,7 @@ use super::request::PackageRequest;
 use crate::api::package::texts;
 use crate::error::ApiError;
 use crate::limits::{SEARCH_PER_PAGE_MAX, SEARCH_RESULTS_MAX};
+use crate::request::accept::accepts;
 use crate::request::body::IncomingBody;
 use crate::request::lookup::{visible_listed, visible_parts};
 use crate::request::query::parameter;
@@ -174,13 +175,12 @@ fn explain(request: &PackageRequest, id: &PackageId, part: Part<'_>, error: ApiE
 }
 
 async fn show(request: &PackageRequest, id: &PackageId) -> Result<Response, ApiError> {
-    let accept = request.headers.get(ACCEPT).and_then(|value| value.to_str().ok());
     let writes = parameter(request.uri.query(), "write").is_some();
     let (kind, content_type) = if writes && changes::is_deprecation(request) {
         (Kind::Deprecatable, JSON_TYPE)
     } else if writes {
         (Kind::Writable, JSON_TYPE)
-    } else if accept.is_some_and(|types| types.contains(ABBREVIATED)) {
+    } else if accepts(&request.headers, ABBREVIATED) {
         (Kind::Abbreviated, ABBREVIATED)
     } else {
         (Kind::Full, JSON_TYPE)

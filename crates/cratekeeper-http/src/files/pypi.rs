@@ -25,6 +25,7 @@ use super::public::{self, Subject};
 use super::request::PackageRequest;
 use super::upload::{admit_any, publish, receive};
 use crate::error::{ApiError, found};
+use crate::request::accept::accepts;
 use crate::request::body::IncomingBody;
 use crate::request::browser::is_browser;
 use crate::request::lookup::public_names::is_left_to_public;
@@ -96,7 +97,7 @@ pub fn without_python_path<B>(app: &App, request: &Request<B>) -> Option<Respons
     if is_python_upload(request) {
         return Some(uploads_are_elsewhere(app).into_response());
     }
-    let is_client = text_of(request.headers(), ACCEPT).contains(SIMPLE_TYPES);
+    let is_client = accepts(request.headers(), SIMPLE_TYPES);
     if !is_client || !request.method().is_safe() {
         return None;
     }

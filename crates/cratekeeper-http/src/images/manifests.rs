@@ -15,7 +15,7 @@ use cratekeeper_formats::image::manifest;
 use cratekeeper_formats::image::path::Reference;
 use cratekeeper_services::app::App;
 use cratekeeper_store::new_object_id;
-use http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED, USER_AGENT};
+use http::header::{CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED, USER_AGENT};
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method};
 
@@ -25,6 +25,7 @@ use super::repair::{must_have_parts, must_have_text, repair_manifest};
 use super::{CONTENT_DIGEST, ImageRequest};
 use crate::error::{ApiError, ErrorKind, accepted, created, not_modified};
 use crate::limits::MANIFESTS_READ_MAX;
+use crate::request::accept::accepts;
 use crate::request::body::IncomingBody;
 use crate::request::caller::Caller;
 use crate::request::downloader::{count_download, is_counted, lists_contents, note_download};
@@ -118,10 +119,9 @@ fn why_missing(request: &ImageRequest, reader: &Reader, reference: &Reference) -
 /// Returns whether a client looks for a manifest at the address of a blob, as Dependabot does to learn when an image was pushed. Others must not find
 /// it there: they would not upload a layer that has the same content.
 pub(super) fn is_wanted_as_blob(head: &Parts) -> bool {
-    let accepted = head.headers.get(ACCEPT);
-    let accepted = accepted.and_then(|accepted| accepted.to_str().ok());
     head.method == Method::HEAD
-        && accepted.is_some_and(|it| it.contains(".manifest.") && !it.contains("*/*"))
+        && accepts(&head.headers, ".manifest.")
+        && !accepts(&head.headers, "*/*")
 }
 
 /// Describes a manifest as if it were a blob.

@@ -5,11 +5,12 @@ use cratekeeper_formats::go;
 use cratekeeper_formats::maven::path::is_artifact;
 use cratekeeper_formats::npm::document::ABBREVIATED;
 use cratekeeper_services::app::App;
-use http::header::{ACCEPT, CONTENT_TYPE};
+use http::header::CONTENT_TYPE;
 use http::{HeaderMap, Method, Request, StatusCode};
 use serde_json::json;
 
 use crate::error::{ErrorBody, PROBLEM_JSON, with_detail};
+use crate::request::accept::accepts;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
@@ -138,11 +139,6 @@ pub(crate) fn is_below(path: &str, start: &str) -> bool {
 /// Returns whether a client of npm packages has sent this. npm names its command, and all of them ask for documents that no other client knows.
 fn is_from_npm(headers: &HeaderMap) -> bool {
     headers.contains_key("npm-command") || accepts(headers, ABBREVIATED)
-}
-
-fn accepts(headers: &HeaderMap, media_type: &str) -> bool {
-    let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
-    accept.is_some_and(|it| it.contains(media_type))
 }
 
 /// Returns whether a path begins with an npm package such as `@acme/ui`. Nothing else does.

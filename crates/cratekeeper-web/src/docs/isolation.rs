@@ -5,10 +5,11 @@ use axum::response::Response;
 use cratekeeper_domain::RequestId;
 use cratekeeper_http::cargo::documentation::is_for_docs_host;
 use cratekeeper_http::error::unexplained;
+use cratekeeper_http::request::accept::accepts;
 use cratekeeper_pages::DocsProblemPage;
 use cratekeeper_services::app::App;
-use http::header::{ACCEPT, ALLOW, CONTENT_SECURITY_POLICY, CONTENT_TYPE, REFERRER_POLICY};
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::header::{ALLOW, CONTENT_SECURITY_POLICY, CONTENT_TYPE, REFERRER_POLICY};
+use http::{HeaderName, HeaderValue};
 
 /// In a sandbox, a page has no access to cookies, storage and other pages of this host. Everything that rustdoc needs works.
 const POLICY: &str = "sandbox allow-scripts allow-popups allow-popups-to-escape-sandbox; default-src 'none'; \
@@ -40,7 +41,7 @@ pub async fn isolated(
     }
     let krate = path.and_then(|path| path.split('/').next());
     let krate = krate.unwrap_or_default().to_owned();
-    let is_browser = names_html(request.headers());
+    let is_browser = accepts(request.headers(), "text/html");
     let id = request.extensions().get::<RequestId>().copied();
     let mut response = answer(request).await;
     if is_browser && let Some(error) = unexplained(&mut response) {
@@ -73,9 +74,4 @@ pub async fn isolated(
     }
     headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
     response
-}
-
-pub(super) fn names_html(headers: &HeaderMap) -> bool {
-    let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
-    accept.is_some_and(|accept| accept.contains("text/html"))
 }

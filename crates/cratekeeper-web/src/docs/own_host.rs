@@ -6,6 +6,7 @@ use axum::extract::{FromRequestParts, Request};
 use axum::response::{IntoResponse, Response};
 use cratekeeper_http::cargo::documentation::is_for_docs_host;
 use cratekeeper_http::error::{ApiError, found};
+use cratekeeper_http::request::accept::accepts;
 use cratekeeper_http::request::caller::Caller;
 use cratekeeper_services::addresses::docs_url::{SIGNED_IN, plain_host};
 use cratekeeper_services::addresses::requested_host;
@@ -14,8 +15,6 @@ use http::header::AUTHORIZATION;
 use http::request::Parts;
 use http::uri::PathAndQuery;
 use url::form_urlencoded::byte_serialize;
-
-use super::isolation::names_html;
 
 /// Leads browsers to the host that has what they ask for. Pages and the API are never next to scripts of authors.
 pub async fn separated(
@@ -86,7 +85,7 @@ fn sign_in(parts: &Parts, app: &App) -> Result<Response, ApiError> {
         )));
     }
     // A browser must not load the sign-in page as a script or style.
-    if !parts.method.is_safe() || !names_html(&parts.headers) {
+    if !parts.method.is_safe() || !accepts(&parts.headers, "text/html") {
         return Err(ApiError::signed_out("sign in to read this documentation"));
     }
     let wanted = parts.uri.path_and_query().map_or("", PathAndQuery::as_str);
