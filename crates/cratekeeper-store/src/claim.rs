@@ -1,8 +1,10 @@
 //! The claim, which names the cluster that owns a store. Files and objects are only written to a store that has one.
 
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
+use tokio::time::timeout;
 
 use crate::error::StoreError;
 use crate::store::Store;
@@ -10,6 +12,9 @@ use crate::store::Store;
 /// Ends each error about a store without a claim.
 pub const REFILL_ADVICE: &str =
     "If its files are lost, run `cratekeeper restore --packages-only --from BACKUP`";
+
+/// A directory that needs this long for the claim counts as away.
+const HANG_MIN: Duration = Duration::from_secs(2);
 
 #[derive(Debug, thiserror::Error)]
 #[error("{0} has no file CLUSTER; is it mounted? {advice}", advice = REFILL_ADVICE)]
@@ -30,8 +35,8 @@ impl Store {
         Box::pin(self.call("claim", Box::pin(claim)))
     }
 
-    /// Transfers the claim from `from` to `to`, if `from` holds it, and returns the holder afterwards. Only for a restore that an
-    /// operator started: of two concurrent calls, both may see success, and the last claim stays.
+    /// Transfers the claim from `from` to `to`, if `from` holds it, and returns the holder afterwards. Two concurrent calls may both
+    /// see success, and the last claim stays.
     pub fn reclaim<'a>(
         &'a self,
         from: &'a str,
@@ -59,7 +64,17 @@ impl Store {
 
     /// Like [`Store::claimed_by`], but also notices if the claim returns or changes.
     pub async fn watch_claim(&self) -> Result<Option<String>, StoreError> {
-        let found = self.claimed_by().await;
+        let mut reading = self.claimed_by();
+        let found = match timeout(HANG_MIN, &mut reading).await {
+            Ok(found) => found,
+            Err(_) => {
+                // A share that hangs may return as an older copy.
+                if self.is_directory() {
+                    *self.condition().last_claim.lock() = Some(None);
+                }
+                reading.await
+            }
+        };
         let claim = match &found {
             Ok(claim) => claim.clone(),
             // A directory that has lost its claim fails like one that is not mounted.

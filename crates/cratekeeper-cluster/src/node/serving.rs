@@ -1,4 +1,4 @@
-//! The tasks that tell `ServingState` what happens, and the waits of the requests that it holds back. They decide nothing themselves.
+//! The tasks that tell `ServingState` what happens, and the waits of the requests that it holds back.
 
 pub(crate) mod announcing;
 pub(crate) mod confirmed_file;

@@ -43,7 +43,7 @@ impl QuorumRecord {
 /// What a node has seen of the record since its last confirmation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct RecordWatch {
-    /// Of the reads that have returned `record`: when the first has ended, and when the last began. A slow read must not count as watching.
+    /// End of the first read, and start of the last read, that returned `record`. A slow read must not count as watching.
     reads: Option<(Instant, Instant)>,
     record: Option<QuorumRecord>,
     changes: u32,

@@ -4,6 +4,7 @@
 
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -48,7 +49,10 @@ pub(crate) struct Recorder {
 impl Node {
     /// Refuses an older copy, then counts and records this start. Call before Raft starts. If the tarball store does not answer,
     /// `keep_recording` catches up on it.
-    pub(crate) async fn check_copy(&self, identity: &Identity) -> Result<Recorder, String> {
+    pub(crate) async fn check_copy(
+        self: &Arc<Node>,
+        identity: &Identity,
+    ) -> Result<Recorder, String> {
         let data_dir = &self.options.data_dir;
         let starts = read_starts(data_dir)
             .map_err(|error| while_starting(data_dir, "count this start", error).to_string())?;
@@ -82,7 +86,7 @@ impl Node {
     }
 
     async fn count_start(
-        &self,
+        self: &Arc<Node>,
         identity: &Identity,
         recorder: &mut Recorder,
     ) -> Result<(), Problem> {
@@ -98,7 +102,12 @@ impl Node {
             self.observe(Observation::OwnRecord);
         } else {
             // This may be an older copy, and the next start would find the record that it writes now.
-            self.observe(Observation::DataInDoubt);
+            let node = Arc::clone(self);
+            use_disk(move || {
+                node.observe(Observation::DataInDoubt);
+                Ok(())
+            })
+            .await?;
         }
 
         let recorded = recorded.unwrap_or_else(|| Progress::new(identity.node));
@@ -135,13 +144,9 @@ impl Node {
         self.wants_write_test.store(true, Ordering::Release);
     }
 
-    /// On another thread, because a disk that hangs would otherwise stop all observations of blob storage.
     async fn write_starts(&self, starts: u64) -> Result<(), Problem> {
         let path = self.options.data_dir.join(FILE_NAME);
-        let writing =
-            spawn_blocking(move || write_durably(&path, format!("{starts}\n").as_bytes()));
-        let written = writing.await.unwrap_or_else(|error| Err(io::Error::other(error)));
-        written.map_err(|error| Problem::Unusable(with_causes(&error)))
+        use_disk(move || write_durably(&path, format!("{starts}\n").as_bytes())).await
     }
 
     async fn read_progress(&self, identity: &Identity) -> Result<Option<Progress>, Problem> {
@@ -166,7 +171,7 @@ impl Node {
 }
 
 /// Records progress while the node runs.
-pub(crate) async fn keep_recording(node: &Node, member: &JoinedNode, mut recorder: Recorder) {
+pub(crate) async fn keep_recording(node: &Arc<Node>, member: &JoinedNode, mut recorder: Recorder) {
     let mut seen = Instant::now();
     for tick in 0_u32.. {
         let wait = match tick {
@@ -206,7 +211,7 @@ impl Node {
             .read_progress(&member.identity)
             .await?
             .unwrap_or_else(|| Progress::new(member.identity.node));
-        let mine = self.progress(member, recorder)?;
+        let mine = self.progress(member, recorder).await?;
         let now = match mine.standing(&recorded, undisputed) {
             // Right after the start, this node has not applied everything again.
             RecordAction::Holds if mine.run == recorded.run => Progress {
@@ -229,11 +234,14 @@ impl Node {
     }
 
     /// The directory at this moment. Only what is both committed and synced here counts.
-    fn progress(&self, member: &JoinedNode, recorder: &Recorder) -> Result<Progress, Problem> {
-        let data_dir = &self.options.data_dir;
-        let unreadable = |error: io::Error| Problem::Unusable(with_causes(&error));
-        let starts = read_starts(data_dir).map_err(unreadable)?;
-        let (term, synced) = promised(data_dir).map_err(unreadable)?;
+    async fn progress(
+        &self,
+        member: &JoinedNode,
+        recorder: &Recorder,
+    ) -> Result<Progress, Problem> {
+        let data_dir = self.options.data_dir.clone();
+        let (starts, (term, synced)) =
+            use_disk(move || Ok((read_starts(&data_dir)?, promised(&data_dir)?))).await?;
         let applied = member.raft.metrics().borrow_watched().last_applied;
         let (history, _) = self.installation().unwrap_or_default();
         Ok(Progress {
@@ -275,6 +283,14 @@ enum Problem {
     Fault(Fault, String),
     /// The record or a file in the data directory is unusable.
     Unusable(String),
+}
+
+/// Runs `work` on another thread, because a disk that hangs would otherwise stop all observations of blob storage.
+async fn use_disk<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> Result<T, Problem> {
+    let result = spawn_blocking(work).await.map_err(io::Error::other).flatten();
+    result.map_err(|error| Problem::Unusable(with_causes(&error)))
 }
 
 /// Zero for a directory that an older release wrote.

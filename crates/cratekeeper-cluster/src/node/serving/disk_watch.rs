@@ -76,7 +76,7 @@ pub(crate) async fn watch_room(node: Arc<Node>) {
     while ticker.tick().await {
         round += 1;
         let before = node.room();
-        let probes = round % CHECKS_PER_PROBE == 0 && !cfg!(feature = "simulation");
+        let probes = round.is_multiple_of(CHECKS_PER_PROBE) && !cfg!(feature = "simulation");
         let (room, free_disk_bytes) = node.look_for_room(probes).await;
         node.report_resources(free_disk_bytes);
         if room != before {

@@ -1,5 +1,5 @@
 //! Finds out why this node has no contact with a quorum, by asking at the address of each voter. If a quorum has lost its data, only an
-//! operator can help, and nothing else would say so.
+//! operator can help, and nothing else would report it.
 
 use std::sync::Arc;
 use std::time::Duration;

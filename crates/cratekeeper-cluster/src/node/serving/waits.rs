@@ -1,4 +1,4 @@
-//! What a request does when `ServingState` tells it to wait.
+//! What a request does when `ServingState` returns `Wait`.
 
 use std::time::Duration;
 

@@ -1,8 +1,9 @@
 //! Reads the claim. A node without a leader also reads the quorum record, to tell an outage of the others from a partition.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{spawn_blocking, with_causes};
 use tokio::time::{Instant, sleep};
 
 use crate::api::Claim;
@@ -12,7 +13,7 @@ use crate::serving::{Observation, QuorumRecord};
 /// The interval between two reads can shrink at any time.
 const DUE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-pub(super) async fn keep_reading(node: &Node, member: &JoinedNode) {
+pub(super) async fn keep_reading(node: &Arc<Node>, member: &JoinedNode) {
     loop {
         let was_leaderless = node.serving().contact.is_leaderless();
         let losing_leader = async {
@@ -37,8 +38,11 @@ pub(super) async fn keep_reading(node: &Node, member: &JoinedNode) {
     }
 }
 
-async fn read_once(node: &Node, member: &JoinedNode) -> Result<(), String> {
-    let lineage = node.lineage().map_err(|error| with_causes(&error))?;
+async fn read_once(node: &Arc<Node>, member: &JoinedNode) -> Result<(), String> {
+    // A disk that hangs must not stop the other probes.
+    let reader = Arc::clone(node);
+    let reading = spawn_blocking(move || reader.lineage()).await;
+    let lineage = reading.map_err(Into::into).flatten().map_err(|error| with_causes(&error))?;
     // A node without a history has nothing to lose.
     if lineage.head.history.is_empty() {
         return Ok(());

@@ -9,13 +9,14 @@ use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
+use super::READ_TIMEOUT;
 use crate::api::StoreUse;
 use crate::condition::Fault;
 use crate::node::{JoinedNode, Node};
 use crate::serving::{Comparison, Observation, Probe};
 
 /// Time limit for the leader, which reads the record in its blob storage.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+const ANSWER_TIMEOUT: Duration = READ_TIMEOUT.saturating_add(Duration::from_secs(1));
 /// The same for the voters that a new leader asks. One that is away must not delay the start of a cluster.
 const VOTERS_TIMEOUT: Duration = Duration::from_millis(500);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -56,7 +57,7 @@ impl Node {
                 *agreed = Some(ours);
                 Comparison::Same
             }
-            // This node may have replaced its record in the meantime. After a pause, both are due at once.
+            // This node may have replaced its record in the meantime. After a pause, both are due at the same time.
             Ok(theirs) => match self.own_record(member).await {
                 Ok(newer) if theirs.as_ref() == Some(&newer) => Comparison::Same,
                 Ok(_) => Comparison::Different { other: leader },
