@@ -3,6 +3,7 @@
 mod accounts;
 mod downloads;
 mod events;
+mod immediate_read;
 mod index_files;
 mod members;
 mod serving;
@@ -24,6 +25,8 @@ use crate::api::{
 use crate::node::gauges::Gauges;
 use crate::node::{Node, storage};
 use crate::read::ReadView;
+
+pub use immediate_read::ImmediateRead;
 
 /// One node of a cluster. Cheap to clone.
 ///

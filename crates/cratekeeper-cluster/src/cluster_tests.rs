@@ -617,7 +617,7 @@ async fn every_node_has_the_same_file_of_a_mirrored_crate() {
         assert_eq!(text, file);
         assert_eq!((read.position, read.tarballs.len()), (sequence, 70));
         assert_eq!(read.upstream_etag.as_deref(), Some("69"));
-        let at_once = node.upstream_file_at_once(&mirrored(), Some(sequence + 1));
+        let at_once = node.node.upstream_file_at_once(&mirrored(), Some(sequence + 1));
         assert_eq!(at_once, None, "the client has seen something newer");
     }
     let again = record(&nodes[2], &file, 100).await;

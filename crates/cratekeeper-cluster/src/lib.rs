@@ -49,7 +49,7 @@ mod snapshot;
 mod version_log_tests;
 
 pub use api::*;
-pub use cluster::{Cluster, rebuild};
+pub use cluster::{Cluster, ImmediateRead, rebuild};
 pub use condition::{Diagnosis, Fault};
 pub use cratekeeper_state::{Replay, ReplayError};
 pub use disk_condition::DiskCondition;

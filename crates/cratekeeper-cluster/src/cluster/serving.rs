@@ -19,11 +19,6 @@ impl Cluster {
         self.node.admission(kind)
     }
 
-    /// Whether a read, and the check of its token, would be admitted without any wait. Otherwise, it must take the router.
-    pub fn serves_at_once(&self, has_token: bool) -> bool {
-        self.node.serves_at_once(has_token)
-    }
-
     /// Returns when a read that has just arrived may be served. It fails after 1.6 seconds without an answer of the leader. While the node
     /// catches up after its start, this returns immediately, because each query checks that.
     pub fn wait_current(&self) -> BoxFuture<'_, Result<(), Reason>> {

@@ -90,8 +90,9 @@ pub async fn send(
 pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option<ReadyAnswer> {
     let (name, version) =
         fast_path::tarball_at(request.uri().path().strip_prefix("/api/v1/crates/")?)?;
-    let KnownReader(caller) = fast_path::downloader(app, request)?;
-    let entry = crates::tarball_at_once(app, &visibility_for(app, caller.as_ref()), name, version)?;
+    let (caller, read) = fast_path::downloader(app, request)?;
+    let entry =
+        crates::tarball_at_once(app, read, &visibility_for(app, caller.as_ref()), name, version)?;
     let bytes = app.cached_store.get_popular(&entry.checksum)?;
 
     STREAMS.increment(1);

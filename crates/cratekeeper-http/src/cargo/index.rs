@@ -160,13 +160,13 @@ async fn read_file(
 
 pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option<ReadyAnswer> {
     let name = name_at(request.uri().path())?;
-    let KnownReader(caller) = fast_path::reader(app, request)?;
+    let (caller, read) = fast_path::reader(app, request)?;
     if caller.as_ref().is_some_and(Caller::reads_only_some) {
         return None;
     }
 
     let headers = request.headers();
-    let file = crates::index_file_at_once(app, &name, etag::known_position(headers))?;
+    let file = crates::index_file_at_once(app, read, &name, etag::known_position(headers))?;
     let form = match Encoding::accepted(headers) {
         Some(encoding) => cached_form(&file, encoding)?,
         None => None,

@@ -78,10 +78,10 @@ pub(crate) async fn download(
 pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option<ReadyAnswer> {
     let (upstream, path) = request.uri().path().strip_prefix("/upstream/")?.split_once('/')?;
     let (name, version) = fast_path::tarball_at(path.strip_prefix("crates/")?)?;
-    let KnownReader(caller) = fast_path::downloader(app, request)?;
+    let (caller, read) = fast_path::downloader(app, request)?;
     let mirror = lookup::mirror(app, caller.as_ref(), upstream).now_or_never()?.ok()?;
     // Bytes with this checksum can also be those of a private crate.
-    let tarball = lookup::tarball_at_once(app, mirror, name, version)
+    let tarball = lookup::tarball_at_once(app, read, mirror, name, version)
         .filter(|it| mirror.fetches.was_verified(it))?;
     let bytes = app.cached_store.get_popular(&tarball.checksum)?;
 

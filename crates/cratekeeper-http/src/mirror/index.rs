@@ -149,12 +149,12 @@ const ROUTE: &str = "/upstream/{upstream}/index/{*path}";
 /// recorded yet.
 pub(crate) fn fast_path<B>(app: &Arc<App>, request: &http::Request<B>) -> Option<ReadyAnswer> {
     let (upstream, path) = requested(request.uri().path())?;
-    let KnownReader(caller) = fast_path::reader(app, request)?;
+    let (caller, read) = fast_path::reader(app, request)?;
     let headers = request.headers();
     let mirror = lookup::mirror(app, caller.as_ref(), upstream).now_or_never()?.ok()?;
     let krate = mirror.krate_at(path)?;
     let known_position = etag::known_position(headers);
-    let mut file = app.cluster.upstream_file_at_once(&krate, known_position)?;
+    let mut file = read.upstream_file(&krate, known_position)?;
     lookup::must_be_public(app, &krate, &file).ok()?;
     if mirror.is_offline() {
         file = Arc::clone(file.offline.get()?);

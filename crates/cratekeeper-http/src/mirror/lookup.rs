@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_cluster::{DownloadRules, ReadError, UpstreamFile};
+use cratekeeper_cluster::{DownloadRules, ImmediateRead, ReadError, UpstreamFile};
 use cratekeeper_domain::{Format, PolicyVerdict, Timestamp, UpstreamCrateId, Version, Visibility};
 use cratekeeper_mirror::{
     FRESH_FOR, FailureKind, Mirror, MirrorFailure, MirroredTarball, Origin, UPDATE_FRESH_FOR,
@@ -275,6 +275,7 @@ pub async fn tarball(
 /// Like [`tarball`], but returns `None` if that would refuse, wait, check the upstream, or log something.
 pub(super) fn tarball_at_once(
     app: &App,
+    read: ImmediateRead<'_>,
     mirror: &Mirror,
     name: &str,
     version: &str,
@@ -283,7 +284,7 @@ pub(super) fn tarball_at_once(
     if needs_earlier_use(app, &krate).ok()? {
         return None;
     }
-    let file = app.cluster.upstream_file_at_once(&krate, None)?;
+    let file = read.upstream_file(&krate, None)?;
     must_be_public(app, &krate, &file).ok()?;
     mirror.checks.fresh(&krate, FRESH_FOR)?;
 

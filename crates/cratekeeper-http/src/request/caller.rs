@@ -234,7 +234,7 @@ impl Caller {
         })
     }
 
-    /// Like [`Caller::identify`], for a request that `Cluster::serves_at_once` has admitted. Returns only a caller with the scope `read`.
+    /// Like [`Caller::identify`], for a request that `Cluster::immediate_read` has admitted. Returns only a caller with the scope `read`.
     pub(crate) fn identify_reader_now(app: &Arc<App>, header: &HeaderValue) -> Option<Caller> {
         let (_, known) = find_now(app, header)?;
         let mut caller = Caller::new(app, known, RequestId::default());

@@ -108,7 +108,7 @@ impl Node {
         }
     }
 
-    /// See `Cluster::serves_at_once`. No delay changes this answer, so the fast path avoids the lock of `Delays`, which Raft also takes.
+    /// See `Cluster::immediate_read`. No delay changes this answer, so the fast path avoids the lock of `Delays`, which Raft also takes.
     pub(crate) fn serves_at_once(&self, has_token: bool) -> bool {
         self.serving().serves_at_once(has_token, &self.signals_with(None))
     }

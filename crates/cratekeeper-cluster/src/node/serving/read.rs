@@ -58,7 +58,7 @@ impl Node {
         Ok(self.state.index_file(lower_name)?)
     }
 
-    /// See `Cluster::index_file_at_once`.
+    /// See `ImmediateRead::index_file`.
     pub(crate) fn index_file_at_once(
         &self,
         lower_name: &str,
@@ -101,7 +101,7 @@ impl Node {
         Ok(spawn_blocking(move || state.upstream_file(&krate)).await??)
     }
 
-    /// See `Cluster::upstream_file_at_once`.
+    /// See `ImmediateRead::upstream_file`.
     pub(crate) fn upstream_file_at_once(
         &self,
         krate: &UpstreamCrateId,

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use cratekeeper_cluster::{CrateSummary, IndexFile, ReadError, TarballEntry, VersionSummary};
+use cratekeeper_cluster::{
+    CrateSummary, ImmediateRead, IndexFile, ReadError, TarballEntry, VersionSummary,
+};
 use cratekeeper_domain::{CanonicalName, CrateName, StoredDocs, Version, VersionFacts, Visibility};
 use cratekeeper_services::app::App;
 use cratekeeper_services::listings::ListedCrate;
@@ -79,12 +81,13 @@ pub fn tarball(
 /// Like [`tarball`], but only if this node has read it before.
 pub(crate) fn tarball_at_once(
     app: &App,
+    read: ImmediateRead<'_>,
     visibility: &Visibility,
     name: &str,
     version: &str,
 ) -> Option<TarballEntry> {
     let (krate, parsed) = parse_visible(app, visibility, name, version).ok()?;
-    app.cluster.tarball_at_once(&krate, &parsed)
+    read.tarball(&krate, &parsed)
 }
 
 /// Returns the documentation of a version.
@@ -177,14 +180,15 @@ fn can_see(app: &App, caller: Option<&Caller>, lower_name: &str) -> Result<bool,
 }
 
 /// Like [`index_file`], but never waits. `None` only means that there is no immediate answer, as for every crate with a reading limit.
-pub fn index_file_at_once(
+pub(crate) fn index_file_at_once(
     app: &App,
+    read: ImmediateRead<'_>,
     lower_name: &str,
     known_position: Option<u64>,
 ) -> Option<Arc<IndexFile>> {
     // As in `index_file`, the time must not reveal a hidden crate, and the crate may become hidden during the read.
     let wanted = if has_reading_limit(app, lower_name) { "" } else { lower_name };
-    let file = app.cluster.index_file_at_once(wanted, known_position)?;
+    let file = read.index_file(wanted, known_position)?;
     (!has_reading_limit(app, lower_name)).then_some(file)
 }
 
