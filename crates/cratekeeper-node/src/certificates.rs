@@ -7,10 +7,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use cratekeeper_base::PemFile;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
     Issuer, KeyPair, KeyUsagePurpose, SanType,
 };
+use rustls_pki_types::PrivateKeyDer;
+use rustls_pki_types::pem::PemObject;
 use time::{Duration, OffsetDateTime};
 
 /// Clocks of other machines may be behind this one's.
@@ -207,14 +210,14 @@ fn params(arguments: &NewArguments, purpose: Purpose) -> anyhow::Result<Certific
 fn authority(files: &Files, days: u16) -> anyhow::Result<(Issuer<'static, KeyPair>, bool)> {
     match (files.authority.exists(), files.authority_key.exists()) {
         (true, true) => {
-            let named = || {
+            let key: PrivateKeyDer = read_pem(&files.authority_key, "unencrypted private key")?;
+            let certificate = read_pem(&files.authority, "certificate")?;
+            let issuer =
+                KeyPair::try_from(&key).and_then(|key| Issuer::from_ca_cert_der(&certificate, key));
+            let issuer = issuer.with_context(|| {
                 let (one, two) = (files.authority.display(), files.authority_key.display());
                 format!("cannot read the authority `{one}` and its key `{two}`")
-            };
-            let key = fs::read_to_string(&files.authority_key).with_context(named)?;
-            let key = KeyPair::from_pem(&key).with_context(named)?;
-            let certificate = fs::read_to_string(&files.authority).with_context(named)?;
-            let issuer = Issuer::from_ca_cert_pem(&certificate, key).with_context(named)?;
+            })?;
             Ok((issuer, false))
         }
         (false, false) => make_authority(files, days).map(|issuer| (issuer, true)),
@@ -231,6 +234,15 @@ fn authority(files: &Files, days: u16) -> anyhow::Result<(Issuer<'static, KeyPai
             )
         }
     }
+}
+
+/// Returns the first block of its type in a file.
+fn read_pem<T: PemObject>(path: &Path, what: &str) -> anyhow::Result<T> {
+    let read = || -> anyhow::Result<T> {
+        let blocks = PemFile::parse(&fs::read(path)?)?.objects();
+        blocks.into_iter().next().with_context(|| format!("it contains no {what}"))
+    };
+    read().with_context(|| format!("cannot read `{}`", path.display()))
 }
 
 fn make_authority(files: &Files, days: u16) -> anyhow::Result<Issuer<'static, KeyPair>> {
@@ -318,6 +330,24 @@ mod tests {
             assert_eq!((mode(&tls.certificate), mode(&tls.key)), (PUBLIC_MODE, PRIVATE_MODE));
         }
         assert_eq!(mode(&dir.join("ca-key.pem")), PRIVATE_MODE);
+    }
+
+    #[test]
+    fn an_authority_that_windows_has_saved_is_read() {
+        let directory = tempfile::tempdir().unwrap();
+        let dir = directory.path();
+        issue(&arguments(dir, &["a"], None)).unwrap();
+        for file in [dir.join("ca.pem"), dir.join("ca-key.pem")] {
+            let text =
+                format!("\u{feff}{}", fs::read_to_string(&file).unwrap().replace('\n', "\r\n"));
+            fs::write(file, Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes)))
+                .unwrap();
+        }
+        issue(&arguments(dir, &["b"], None)).unwrap();
+
+        fs::copy(dir.join("ca.pem"), dir.join("ca-key.pem")).unwrap();
+        let error = format!("{:#}", issue(&arguments(dir, &["c"], None)).unwrap_err());
+        assert!(error.ends_with("ca-key.pem`: it contains no unencrypted private key"), "{error}");
     }
 
     #[test]
