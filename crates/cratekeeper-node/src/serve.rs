@@ -6,6 +6,7 @@ mod cache;
 mod drain;
 mod founding;
 mod in_use;
+mod node_records;
 pub(crate) mod open_files;
 mod ops;
 mod purge;
@@ -19,6 +20,7 @@ mod store;
 mod store_watch;
 mod supervisor;
 mod sweep;
+mod take_over;
 mod tasks;
 pub(crate) mod token_recovery;
 
@@ -43,9 +45,9 @@ pub(crate) use refill_claim::claim_for_refill;
 pub(crate) use restore_plan::{RestoreGap, RestorePlan};
 pub(crate) use restoring::{StorePlace, restore_order};
 pub(crate) use signals::Stop;
-pub(crate) use store::TakeOver;
+pub(crate) use take_over::TakeOver;
 #[cfg(feature = "simulation")]
-pub(crate) use store::claim_restored;
+pub(crate) use take_over::claim_restored;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
@@ -260,7 +262,8 @@ impl Node {
         }
         drop(self.background);
         if self.saves_events && self.cluster.has_supported_level() {
-            Box::pin(saving_events::save_last_events(self.app.clone())).await;
+            let (cluster, store) = (self.app.cluster.clone(), self.app.store.clone());
+            Box::pin(saving_events::save_last_events(cluster, store)).await;
         }
         Box::pin(record_stop(&self.app)).await;
         self.ops.stop(OPS_GRACE).await;

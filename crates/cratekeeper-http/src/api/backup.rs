@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::body::Body;
-use axum::extract::{Extension, Path, State};
+use axum::extract::{Extension, FromRef, Path, State};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use cratekeeper_api::{CheckedTarballs, MetadataPage, Position, PositionAt};
@@ -25,6 +25,23 @@ use crate::error::ApiError;
 use crate::limits::{BACKUP_BATCH_BYTES, BACKUP_STREAMS_MAX};
 use crate::request::extractors::Admin;
 use crate::request::query::{number, parameter};
+
+/// All that these handlers may read. It has no cache, so a backup gets what blob storage really contains.
+pub struct BackupSource {
+    cluster: Cluster,
+    store: Store,
+    packages_in_backups: bool,
+}
+
+impl FromRef<Arc<App>> for BackupSource {
+    fn from_ref(app: &Arc<App>) -> BackupSource {
+        BackupSource {
+            cluster: app.cluster.clone(),
+            store: app.store.clone(),
+            packages_in_backups: app.settings.packages_in_backups,
+        }
+    }
+}
 
 const NO_STORE: &str = "cannot read the blob storage";
 
@@ -52,13 +69,13 @@ impl Default for BackupSlots {
     security(("token" = [])),
 )]
 pub(crate) async fn position(
-    State(app): State<Arc<App>>,
+    State(source): State<BackupSource>,
     _admin: Admin,
     uri: Uri,
 ) -> Result<Json<Position>, ApiError> {
     let at = number(uri.query(), "at")?.unwrap_or(0);
-    let head = app.cluster.history()?;
-    let chain_there = app.cluster.chain_hash_at(at)?;
+    let head = source.cluster.history()?;
+    let chain_there = source.cluster.chain_hash_at(at)?;
     Ok(Json(Position {
         release: env!("CARGO_PKG_VERSION").to_owned(),
         cluster: head.cluster,
@@ -66,7 +83,7 @@ pub(crate) async fn position(
         sequence: head.sequence,
         chain: hex::encode(head.chain),
         at: PositionAt { sequence: at, chain: chain_there.map(hex::encode) },
-        packages: packages_at(&app.store, app.settings.packages_in_backups),
+        packages: packages_at(&source.store, source.packages_in_backups),
     }))
 }
 
@@ -87,13 +104,13 @@ pub(crate) async fn position(
     security(("token" = [])),
 )]
 pub async fn records(
-    State(app): State<Arc<App>>,
+    State(source): State<BackupSource>,
     Extension(slots): Extension<BackupSlots>,
     _admin: Admin,
     uri: Uri,
 ) -> Result<Response, ApiError> {
     let after = number(uri.query(), "after")?.unwrap_or(0);
-    let newest = app.cluster.history()?.sequence;
+    let newest = source.cluster.history()?.sequence;
     let until = number(uri.query(), "until")?.unwrap_or(newest);
     if newest < until {
         return Err(ApiError::unavailable(format!(
@@ -105,7 +122,7 @@ pub async fn records(
             "this node is already serving {BACKUP_STREAMS_MAX} backups; use another node, or try again later"
         ))
     })?;
-    let body = Body::from_stream(stream_of(app.cluster.clone(), after, until, slot));
+    let body = Body::from_stream(stream_of(source.cluster.clone(), after, until, slot));
     Ok(([(CONTENT_TYPE, "application/octet-stream")], body).into_response())
 }
 
@@ -155,13 +172,13 @@ fn stream_of(
     security(("token" = [])),
 )]
 pub(crate) async fn tarballs(
-    State(app): State<Arc<App>>,
+    State(source): State<BackupSource>,
     _admin: Admin,
     uri: Uri,
 ) -> Result<Json<CheckedTarballs>, ApiError> {
     let after = number(uri.query(), "after")?.unwrap_or(0);
     let until = number(uri.query(), "until")?.unwrap_or(u64::MAX);
-    let outcome = check_events(&app.cluster, &app.store, after, until).await;
+    let outcome = check_events(&source.cluster, &source.store, after, until).await;
     let checked = outcome.map_err(|error| ApiError::disturbed(NO_STORE, error))?;
     Ok(Json(checked))
 }
@@ -179,12 +196,12 @@ pub(crate) async fn tarballs(
     security(("token" = [])),
 )]
 pub(crate) async fn metadata_files(
-    State(app): State<Arc<App>>,
+    State(source): State<BackupSource>,
     _admin: Admin,
     uri: Uri,
 ) -> Result<Json<MetadataPage>, ApiError> {
     let after = parameter(uri.query(), "after").unwrap_or_default();
-    let listed = list_metadata(&app.store, &after).await;
+    let listed = list_metadata(&source.store, &after).await;
     let files = listed.map_err(|error| ApiError::disturbed(NO_STORE, error))?;
     Ok(Json(MetadataPage { files }))
 }
@@ -204,7 +221,7 @@ pub(crate) async fn metadata_files(
     security(("token" = [])),
 )]
 pub(crate) async fn metadata(
-    State(app): State<Arc<App>>,
+    State(source): State<BackupSource>,
     _admin: Admin,
     uri: Uri,
 ) -> Result<Response, ApiError> {
@@ -214,7 +231,7 @@ pub(crate) async fn metadata(
         ));
     };
 
-    let read = read_record(&app.store, &name).await;
+    let read = read_record(&source.store, &name).await;
     let found = read.map_err(|error| ApiError::disturbed(NO_STORE, error))?;
     let content = found.ok_or_else(|| ApiError::missing("the registry does not have this file"))?;
     Ok(([(CONTENT_TYPE, "application/octet-stream")], content).into_response())
@@ -235,11 +252,11 @@ pub(crate) async fn metadata(
     security(("token" = [])),
 )]
 pub async fn package(
-    State(app): State<Arc<App>>,
+    State(source): State<BackupSource>,
     _admin: Admin,
     Path(id): Path<String>,
 ) -> Result<Response, ApiError> {
-    let pieces = match read_package(&app.store, &id).await {
+    let pieces = match read_package(&source.store, &id).await {
         Ok(Some(pieces)) => pieces,
         Ok(None) => {
             return Err(ApiError::invalid(

@@ -21,7 +21,7 @@ use cratekeeper_store::{CachedStore, Store};
 use cratekeeper_upstream::Upstream;
 
 use super::cache::CacheSpace;
-use super::{founding, store};
+use super::{founding, node_records, store};
 use crate::config::{Settings, StartSettings, TarballSettings};
 
 pub(super) fn new_app(
@@ -106,7 +106,7 @@ pub(crate) fn node_options(
         tls: settings.peer_tls.clone(),
         start: start(settings, restore.is_some())?,
         tarball_store: Arc::new(store::TarballStore(store.clone())),
-        records: store::records(store),
+        records: node_records::records(store),
         restore,
         settings: settings.http.domain.clone(),
         config_hash: settings.required_hash.clone(),

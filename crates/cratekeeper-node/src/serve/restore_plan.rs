@@ -8,7 +8,8 @@ use cratekeeper_cluster::{HistoryHead, StoreOwner, StoreProblem};
 use cratekeeper_store::Store;
 
 use super::in_use::must_be_unused;
-use super::store::{TakeOver, claim_restored, current_owner, must_allow_take_over};
+use super::store::current_owner;
+use super::take_over::{TakeOver, claim_restored, must_allow_take_over};
 
 pub(crate) struct RestorePlan {
     pub(crate) archive: Archive,

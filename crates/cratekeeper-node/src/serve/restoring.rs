@@ -14,7 +14,7 @@ use cratekeeper_store::Store;
 use tokio::runtime::Handle;
 
 use super::restore_plan::{RestoreGap, RestorePlan};
-use super::store::TakeOver;
+use super::take_over::TakeOver;
 use crate::config::{RestoreSettings, Settings, StartSettings};
 
 /// Directory in the data directory for packages on their way to a bucket.

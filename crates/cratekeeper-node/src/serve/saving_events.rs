@@ -1,12 +1,11 @@
 //! Decides when this node saves its events in the blob storage, for `backup.events_in_bucket`.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use cratekeeper_backup::EventSaver;
 use cratekeeper_cluster::{Cluster, HistoryHead, LeaderTask, LeaderTurn};
-use cratekeeper_services::app::App;
+use cratekeeper_store::Store;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout};
 
@@ -22,7 +21,8 @@ const VERIFY_INTERVAL: Duration = Duration::from_secs(6 * 60 * 60);
 const LAST_SAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct EventSaving {
-    app: Arc<App>,
+    cluster: Cluster,
+    store: Store,
     /// The last event and the time of the last successful run.
     saved: Option<(u64, Instant)>,
     /// The end of a failed save. Repeating exactly that save writes the same segments, so retries need no further space.
@@ -35,10 +35,11 @@ pub(super) struct EventSaving {
 }
 
 impl EventSaving {
-    pub(super) fn new(app: Arc<App>) -> EventSaving {
+    pub(super) fn new(cluster: Cluster, store: Store) -> EventSaving {
         metrics::counter!("cratekeeper_saved_events_failures_total").increment(0);
         EventSaving {
-            app,
+            cluster,
+            store,
             saved: None,
             unfinished: None,
             failing_since: None,
@@ -49,9 +50,9 @@ impl EventSaving {
     }
 
     async fn save(&mut self) -> anyhow::Result<EventSaver> {
-        let head = self.app.cluster.history()?;
+        let head = self.cluster.history()?;
         self.must_own_store(&head).await?;
-        let mut saver = EventSaver::open(&self.app.cluster, &self.app.store, &head.history).await?;
+        let mut saver = EventSaver::open(&self.cluster, &self.store, &head.history).await?;
         self.oldest_unsaved_ms = saver.oldest_unsaved_ms(&head)?;
 
         if let Some(unfinished) = &self.unfinished {
@@ -74,14 +75,14 @@ impl EventSaving {
     }
 
     fn lag(&self) -> Duration {
-        let now_ms = self.app.cluster.time_ms();
+        let now_ms = self.cluster.time_ms();
         let age_ms = self.oldest_unsaved_ms.map_or(0, |time_ms| now_ms.saturating_sub(time_ms));
         let age = Duration::from_millis(age_ms);
         self.failing_since.map_or(Duration::ZERO, |since| since.elapsed().max(age))
     }
 
     async fn must_own_store(&self, head: &HistoryHead) -> anyhow::Result<()> {
-        let store = &self.app.store;
+        let store = &self.store;
         let owner = current_owner(store)
             .await?
             .with_context(|| format!("{} has no file CLUSTER", store.name()))?;
@@ -91,7 +92,7 @@ impl EventSaving {
             store.name()
         );
         ensure!(
-            self.app.cluster.lineage()?.owns(&owner),
+            self.cluster.lineage()?.owns(&owner),
             "{} belongs to another registry. If that one is permanently gone, write `{} {}` to the file CLUSTER there",
             store.name(),
             head.cluster,
@@ -113,10 +114,10 @@ impl LeaderTask for EventSaving {
     fn run(&mut self, turn: LeaderTurn) -> BoxFuture<'_, Duration> {
         Box::pin(async move {
             if turn.is_first {
-                *self = EventSaving::new(Arc::clone(&self.app));
+                *self = EventSaving::new(self.cluster.clone(), self.store.clone());
             }
 
-            let sequence = *self.app.cluster.sequence().borrow();
+            let sequence = *self.cluster.sequence().borrow();
             let unchanged = self.saved.filter(|(saved, _)| *saved == sequence);
             if unchanged.is_some_and(|(_, at)| at.elapsed() < IDLE_INTERVAL) {
                 return Duration::ZERO;
@@ -136,8 +137,8 @@ impl LeaderTask for EventSaving {
 }
 
 /// Saves the last events before this node stops. Followers do it, too, because there may be no leader when all nodes stop together.
-pub(super) async fn save_last_events(app: Arc<App>) {
-    let mut task = EventSaving::new(app);
+pub(super) async fn save_last_events(cluster: Cluster, store: Store) {
+    let mut task = EventSaving::new(cluster, store);
     let saving = Box::pin(async {
         // The first attempt fails if another node saves at the same time.
         if task.save().await.is_err() {

@@ -1,27 +1,24 @@
-//! Ownership of the tarball store: founding claims it, joining checks the claim, and a restore transfers it.
+//! Ownership of the tarball store: founding claims it, and every start and running node checks the claim.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_backup::saved_history;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::{
-    CheckFuture, Claim, HistoryHead, Lineage, RecordFuture, Records, StoreOwner, StoreOwnership,
+    CheckFuture, Claim, HistoryHead, Lineage, RecordFuture, StoreOwner, StoreOwnership,
     StoreProblem, StoreUse,
 };
-use cratekeeper_store::{
-    REFILL_ADVICE, RecordStore, RecordStoreError, Restriction, Store, StoreError, StoreProblemKind,
-};
+use cratekeeper_store::{REFILL_ADVICE, Restriction, Store, StoreError, StoreProblemKind};
 use futures::future::BoxFuture;
 
-use super::in_use::must_be_unused;
 use super::refill_claim::{is_refill_for, provisional_history, provisional_problem};
 
 /// Time limit for the checks at a start, which an unreachable store must not prevent, and before deletions.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 
 const FOUNDED_BY: &str = "founded-by:";
-const RESTART_WARNING: &str = "Do not restart nodes; they cannot rejoin until the refill";
+pub(super) const RESTART_WARNING: &str =
+    "Do not restart nodes; they cannot rejoin until the refill";
 
 /// Formats the claim as it is stored: the cluster, and after a space the ID of a restored history, or the volume that founded the
 /// cluster. The store is claimed before the first history has an ID. Release 0.1.0 wrote only the cluster.
@@ -54,7 +51,7 @@ pub(super) async fn current_owner(store: &Store) -> Result<Option<StoreOwner>, S
 }
 
 /// Returns a sentence that names the saved events of this store, or nothing if it has none but those of the history `except`.
-async fn saved_events_advice(store: &Store, except: Option<&str>) -> String {
+pub(super) async fn saved_events_advice(store: &Store, except: Option<&str>) -> String {
     let folder = store.all_saved_events();
     let saved = saved_history(&folder).await.unwrap_or_default();
     if saved.is_none() || saved.as_deref() == except {
@@ -67,7 +64,7 @@ async fn saved_events_advice(store: &Store, except: Option<&str>) -> String {
     )
 }
 
-fn unavailable(error: StoreError) -> StoreProblem {
+pub(super) fn unavailable(error: StoreError) -> StoreProblem {
     StoreProblem::Unavailable(with_causes(&error))
 }
 
@@ -243,105 +240,12 @@ fn founder_problem(store: &Store, claim: &str, here: &Lineage) -> Option<String>
     ))
 }
 
-fn belongs_to_another(store: &Store, holder: &str, cluster: &str) -> StoreProblem {
+pub(super) fn belongs_to_another(store: &Store, holder: &str, cluster: &str) -> StoreProblem {
     let holder = read(holder).cluster;
     StoreProblem::Refused(format!(
         "{} belongs to the cluster `{holder}`, not to `{cluster}`: give this cluster its own store, or join or restore `{holder}`",
         store.name()
     ))
-}
-
-/// Who allows a restore to take over the store from the cluster of the backup.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum TakeOver {
-    /// An operator, on the command line, for this restore only.
-    Asked,
-    /// The configuration of a cluster with the same ID, after all its peers have reported that they are in no cluster. Applies only
-    /// if no living cluster uses the store. The store must also belong to the backup's history, or to the one in `cluster.restore_replaces`,
-    /// so that a forgotten setting cannot undo a later restore.
-    Configured,
-    No,
-}
-
-/// For a restore: claims the store for the new history. Takes it over from the old one only if that was allowed. `last_check` runs right before
-/// that, because the old cluster can write until it is known to be gone.
-pub(crate) async fn claim_restored(
-    store: &Store,
-    from: &HistoryHead,
-    owner: &StoreOwner,
-    take_over: TakeOver,
-    last_check: impl Future<Output = Result<(), StoreProblem>>,
-) -> Result<(), StoreProblem> {
-    let ours = written(owner);
-    let previous = store.claimed_by().await.map_err(unavailable)?;
-    if let Some(holder) = previous.as_deref().filter(|it| *it != ours).map(read) {
-        must_allow_take_over(store, &holder, &owner.cluster, from, take_over).await?;
-        if take_over == TakeOver::Configured {
-            must_be_unused(store).await?;
-        }
-    }
-    last_check.await?;
-
-    let holder = match previous {
-        None => store.claim(&ours).await.map_err(unavailable)?,
-        Some(holder) if holder == ours => holder,
-        Some(holder) => store.reclaim(&holder, &ours).await.map_err(unavailable)?,
-    };
-    if holder == ours {
-        return Ok(());
-    }
-    Err(belongs_to_another(store, &holder, &owner.cluster))
-}
-
-/// Fails unless a restore of `from` as the cluster `new_cluster` may take the store from `holder`.
-pub(super) async fn must_allow_take_over(
-    store: &Store,
-    holder: &StoreOwner,
-    new_cluster: &str,
-    from: &HistoryHead,
-    take_over: TakeOver,
-) -> Result<(), StoreProblem> {
-    let Err(mut why) = may_take_over(store, holder, new_cluster, from, take_over) else {
-        return Ok(());
-    };
-    if holder.history.as_ref().is_some_and(|it| *it != from.history) {
-        why.push_str(&saved_events_advice(store, Some(from.history.as_str())).await);
-    }
-    Err(StoreProblem::Refused(why))
-}
-
-fn may_take_over(
-    store: &Store,
-    holder: &StoreOwner,
-    new_cluster: &str,
-    from: &HistoryHead,
-    take_over: TakeOver,
-) -> Result<(), String> {
-    let place = store.name();
-    let cluster = &holder.cluster;
-    if *cluster != from.cluster {
-        return Err(format!(
-            "{place} belongs to the cluster `{cluster}`, but the backup is of `{}`: configure the store of that cluster, or a copy of it",
-            from.cluster
-        ));
-    }
-    let same = holder.history.as_ref().is_none_or(|it| *it == from.history);
-    match take_over {
-        TakeOver::Asked => Ok(()),
-        TakeOver::Configured if same && new_cluster == cluster => Ok(()),
-        TakeOver::Configured if same => Err(format!(
-            "{place} belongs to the cluster `{cluster}` whose backup this is; to take it over under the id `{new_cluster}` run `cratekeeper restore --take-over-store`, or configure cluster.id = \"{cluster}\" or a copy of the store"
-        )),
-        TakeOver::Configured => Err(format!(
-            "{place} belongs to a history of `{cluster}` that was restored later than this backup was made. To keep its changes, restore a newer backup. \
-             To drop them, set cluster.restore_replaces and cluster.restore_until (Helm: `--set restore.replaces={},restore.until={}`)",
-            holder.history.as_deref().unwrap_or_default(),
-            from.sequence
-        )),
-        TakeOver::No => Err(format!(
-            "{place} belongs to the cluster `{cluster}` whose backup this is: if all of its nodes are gone or permanently stopped, add --take-over-store (they can no longer start); if not, configure a copy of the store"
-        )),
-    }
 }
 
 fn unclaimed(store: &Store, cluster: &str) -> StoreProblem {
@@ -369,35 +273,4 @@ fn taken_over(store: &Store, holder: &StoreOwner, ours: &StoreOwner) -> String {
         store.name(),
         holder.history.as_deref().unwrap_or_default()
     )
-}
-
-/// Returns access to the records in which nodes store their progress: one small object per data directory.
-pub(super) fn records(store: &Store) -> Records {
-    let record_store = store.node_records();
-    let (read, write): (RecordStore, RecordStore) = (record_store.clone(), record_store);
-    let store = store.clone();
-    let failed = |error: RecordStoreError| with_causes(&error);
-    Records {
-        read: Arc::new(move |name| {
-            let (record_store, store) = (read.clone(), store.clone());
-            Box::pin(async move {
-                if let Some(object) = record_store.get(&name).await.map_err(failed)? {
-                    return Ok(Some(object.bytes));
-                }
-                // Without its share, a directory has no records either.
-                match store.claimed_by().await {
-                    Ok(Some(_)) => Ok(None),
-                    Ok(None) => Err(format!(
-                        "{} has no file CLUSTER. {REFILL_ADVICE}. {RESTART_WARNING}",
-                        store.name()
-                    )),
-                    Err(error) => Err(with_causes(&error)),
-                }
-            })
-        }),
-        write: Arc::new(move |name, bytes| {
-            let record_store = write.clone();
-            Box::pin(async move { record_store.put(&name, bytes).await.map_err(failed) })
-        }),
-    }
 }

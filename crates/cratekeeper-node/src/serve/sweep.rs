@@ -20,19 +20,22 @@ mod records;
 pub(super) mod retention;
 mod step;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_cluster::{Cluster, LeaderTask, LeaderTurn, Timer};
-use cratekeeper_services::app::App;
+use cratekeeper_store::Store;
 use futures::future::BoxFuture;
 
 /// How often a node checks whether a sweep can begin.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Never returns.
-pub(super) async fn keep_sweeping(app: Arc<App>) {
-    let (cluster, has_images) = (&app.cluster, app.settings.images.is_some());
+/// Never returns. Objects stay for `restorable` after their last use.
+pub(super) async fn keep_sweeping(
+    cluster: Cluster,
+    store: Store,
+    has_images: bool,
+    restorable: Duration,
+) {
     // Create these now, so that alerts and dashboards can use them before the first deletion and the first sweep.
     metrics::counter!("cratekeeper_image_deleted_objects_total").increment(0);
     step::report(0);
@@ -41,7 +44,9 @@ pub(super) async fn keep_sweeping(app: Arc<App>) {
     }
 
     let task = Sweep {
-        app: Arc::clone(&app),
+        cluster: cluster.clone(),
+        store,
+        restorable,
         has_images,
         cleaning: Timer::default(),
         step: Timer::default(),
@@ -51,7 +56,9 @@ pub(super) async fn keep_sweeping(app: Arc<App>) {
 
 /// Cleaning and the steps of a sweep have their own timers, but never run at the same time.
 struct Sweep {
-    app: Arc<App>,
+    cluster: Cluster,
+    store: Store,
+    restorable: Duration,
     has_images: bool,
     cleaning: Timer,
     step: Timer,
@@ -69,7 +76,7 @@ impl LeaderTask for Sweep {
 
     fn run(&mut self, turn: LeaderTurn) -> BoxFuture<'_, Duration> {
         Box::pin(async move {
-            let cluster = &self.app.cluster;
+            let cluster = &self.cluster;
             if turn.is_first {
                 self.cleaning = Timer::default();
                 self.step = Timer::default();
@@ -84,7 +91,7 @@ impl LeaderTask for Sweep {
                 tracing::warn!(error = %format!("{error:#}"), "cannot remove unused blobs of images");
             }
             if self.step.is_due(turn.now_ms)
-                && let Err(error) = step::run(&self.app, &mut self.step).await
+                && let Err(error) = step::run(cluster, &self.store, self.restorable, &mut self.step).await
                 // Otherwise, the next leader continues.
                 && cluster.cleanup_time_ms().is_some()
             {

@@ -19,17 +19,21 @@ const METRICS_UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Starts every [`LeaderTask`]. Those without [`on_leader`] prepare something on each node first.
 pub(super) fn start_leader_tasks(app: &Arc<App>, settings: &Settings) -> Vec<Task> {
-    let mut tasks =
-        vec![
-            after_upgrade("sweep", app, sweep::keep_sweeping),
-            on_leader("public_files", app, sweep::public_files::PublicCleaning),
-            on_leader("retention", app, sweep::retention::DailyRetention::new),
-            on_leader("quotas", app, QuotaWatch::new),
-            on_leader("advisory_watch", app, advisory_watch::AdvisoryWatch),
-            after_upgrade("advisories", app, |it| async move {
-                it.mirrors.osv.rustsec.maintain().await
-            }),
-        ];
+    let mut tasks = vec![
+        after_upgrade("sweep", app, |it| {
+            let (has_images, restorable) = (it.settings.images.is_some(), it.settings.restorable);
+            sweep::keep_sweeping(it.cluster.clone(), it.store.clone(), has_images, restorable)
+        }),
+        on_leader("public_files", app, sweep::public_files::PublicCleaning),
+        on_leader("retention", app, sweep::retention::DailyRetention::new),
+        on_leader("quotas", app, QuotaWatch::new),
+        on_leader("advisory_watch", app, advisory_watch::AdvisoryWatch),
+        after_upgrade(
+            "advisories",
+            app,
+            |it| async move { it.mirrors.osv.rustsec.maintain().await },
+        ),
+    ];
     tasks.extend(settings.backup.clone().map(|backup| {
         after_upgrade("backups", app, move |app| {
             let spool = app.settings.spool_dir.clone();
@@ -43,7 +47,9 @@ pub(super) fn start_leader_tasks(app: &Arc<App>, settings: &Settings) -> Vec<Tas
         })
     }));
     if settings.events_in_bucket {
-        tasks.push(on_leader("saved_events", app, saving_events::EventSaving::new));
+        tasks.push(on_leader("saved_events", app, |it| {
+            saving_events::EventSaving::new(it.cluster.clone(), it.store.clone())
+        }));
     }
     tasks
 }

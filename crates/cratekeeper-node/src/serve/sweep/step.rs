@@ -4,10 +4,9 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use cratekeeper_cluster::HistoryHead;
+use cratekeeper_cluster::{Cluster, HistoryHead};
 use cratekeeper_mirror::public::changing;
-use cratekeeper_services::app::App;
-use cratekeeper_store::Folders;
+use cratekeeper_store::{Folders, Store};
 
 use super::Timer;
 use super::deletion::delete;
@@ -32,11 +31,16 @@ struct Swept {
 }
 
 /// Does the next step, unless another leader has swept lately, and sets the timer for the one after it.
-pub(super) async fn run(app: &App, timer: &mut Timer) -> anyhow::Result<()> {
-    let began_ms = time_ms(&app.cluster)?;
+pub(super) async fn run(
+    cluster: &Cluster,
+    store: &Store,
+    restorable: Duration,
+    timer: &mut Timer,
+) -> anyhow::Result<()> {
+    let began_ms = time_ms(cluster)?;
     *timer = Timer::new(began_ms, RETRY_INTERVAL_MS);
-    let here = owned_history(&app.cluster, &app.store).await?;
-    let record_store = app.store.sweep_records();
+    let here = owned_history(cluster, store).await?;
+    let record_store = store.sweep_records();
     let stored = record_store.get(PROGRESS).await?;
     let (bytes, stamp) = stored.map(|stored| (stored.bytes, stored.stamp)).unzip();
     let last = Progress::of(&here.history, &bytes.unwrap_or_default());
@@ -47,7 +51,7 @@ pub(super) async fn run(app: &App, timer: &mut Timer) -> anyhow::Result<()> {
         *timer = Timer::new(began_ms, pause_ms);
         return Ok(());
     }
-    let listing = app.store.list_folders(last.next_folder, OBJECTS_PER_STEP);
+    let listing = store.list_folders(last.next_folder, OBJECTS_PER_STEP);
     let folders = listing.await?;
     if folders.objects.is_empty() && stamp.is_none() {
         // A registry that has never had an object needs no records, and no right to delete.
@@ -55,7 +59,7 @@ pub(super) async fn run(app: &App, timer: &mut Timer) -> anyhow::Result<()> {
         *timer = Timer::new(began_ms, SWEEP_INTERVAL_MS);
         return Ok(());
     }
-    let swept = sweep(app, &here, &folders, began_ms).await?;
+    let swept = sweep(cluster, store, restorable, &here, &folders, began_ms).await?;
     let next = last.after(folders.next, swept.failure.is_some(), swept.at_ms);
     let written = record_store.replace(PROGRESS, serde_json::to_vec(&next)?.into(), stamp.as_ref());
     written.await.context("record the progress of garbage collection")?;
@@ -66,24 +70,26 @@ pub(super) async fn run(app: &App, timer: &mut Timer) -> anyhow::Result<()> {
 
 /// Sweeps folders that were listed after the leader had confirmed `here`.
 async fn sweep(
-    app: &App,
+    cluster: &Cluster,
+    store: &Store,
+    restorable: Duration,
     here: &HistoryHead,
     folders: &Folders,
     began_ms: u64,
 ) -> anyhow::Result<Swept> {
-    let records = Records::new(app.store.sweep_records(), &here.history);
+    let records = Records::new(store.sweep_records(), &here.history);
     // The names are read after the listing, because an object exists before it gets one.
-    let mut named = Box::pin(changing::named_objects(&app.store)).await?;
-    named.extend(named_objects(&app.cluster).await?);
+    let mut named = Box::pin(changing::named_objects(store)).await?;
+    named.extend(named_objects(cluster).await?);
     named.sort_unstable();
-    let at_ms = time_ms(&app.cluster)?;
+    let at_ms = time_ms(cluster)?;
     let names = Names::new(named, began_ms, at_ms);
-    let updating = records.update(&folders.objects, names, app.settings.restorable);
+    let updating = records.update(&folders.objects, names, restorable);
     let found = updating.await?;
-    let deleted = delete(&app.cluster, &app.store, here, found.due).await?;
+    let deleted = delete(cluster, store, here, found.due).await?;
     let mut failure = deleted.failure;
     if folders.next.is_none() {
-        failure = failure.or(app.store.end_old_uploads(UPLOAD_AGE).await.err());
+        failure = failure.or(store.end_old_uploads(UPLOAD_AGE).await.err());
     }
     tracing::info!(
         objects = folders.objects.len(),
