@@ -75,7 +75,7 @@ struct Arguments {
     #[arg(long)]
     log: Option<String>,
     /// Inject this defect, which the simulation must find. Needs the build of `scripts/build-mutated simulate`.
-    #[arg(long, alias = "wound")]
+    #[arg(long)]
     mutation: Option<String>,
     /// Print what happens to standard error.
     #[arg(long)]

@@ -19,9 +19,9 @@ use crate::webhook_positions::read_positions;
 
 /// Size of a batch. At most `BATCHES_WAITING` batches wait to be stored.
 pub(crate) const BATCH_BYTES: usize = 256 * 1024;
-/// The name under which a source returns the last uses. Earlier releases report it as missing.
+/// The name under which a source returns the last uses.
 pub(crate) const LAST_USES_PATH: &str = "downloads/last-uses";
-/// The same for the positions of all webhooks.
+/// The same for the positions of all webhooks. Release 0.7.0 reports them as missing.
 pub(crate) const WEBHOOK_POSITIONS_PATH: &str = "webhooks/positions";
 
 pub enum Source {
