@@ -5,7 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use cratekeeper_tests::{Scratch, figure, promtool, workspace};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{assert_exported, catalogue};
 
@@ -41,8 +41,27 @@ fn kebab(alert: &str) -> String {
 fn every_alert_fires_when_it_should_and_only_then() {
     let said = promtool(&["check", "rules", "alerts.yaml"], &files(), "");
     assert!(said.contains("SUCCESS"), "{said}");
-    let runbooks = workspace().join("deploy/runbooks");
-    let said = promtool(&["test", "rules", "alerts.test.yaml"], &runbooks, "");
+
+    // Each case gets only its own alert. Evaluating all of them for every case takes a minute.
+    let (scratch, mut suite) = (Scratch::new(), yaml("deploy/runbooks/alerts.test.yaml"));
+    let mut cases = suite["tests"].as_array().expect("tests").clone();
+    let mut arguments = vec!["test".to_owned(), "rules".to_owned()];
+    for rule in rules() {
+        let alert = rule["alert"].as_str().expect("a name");
+        let is_own = |case: &mut Value| {
+            case["name"].as_str().is_some_and(|it| it.split(' ').next() == Some(alert))
+        };
+        let (rule_file, test_file) = (format!("{alert}.json"), format!("{alert}.test.json"));
+        suite["tests"] = cases.extract_if(.., is_own).collect();
+        suite["rule_files"] = json!([rule_file]);
+
+        let groups = json!({"groups": [{"name": alert, "rules": [rule]}]});
+        fs::write(scratch.path().join(rule_file), groups.to_string()).unwrap();
+        fs::write(scratch.path().join(&test_file), suite.to_string()).unwrap();
+        arguments.push(test_file);
+    }
+    assert!(cases.is_empty(), "these cases name no alert: {cases:?}");
+    let said = promtool(&Vec::from_iter(arguments.iter().map(String::as_str)), scratch.path(), "");
     assert!(said.contains("SUCCESS"), "{said}");
 }
 
