@@ -195,6 +195,7 @@ fn join_manifests(sources: &Path, binary: &str) {
         let tables = manifest["workspace"]["dependencies"].as_table();
         tables.cloned().expect("a table of dependencies")
     };
+    let updated = updated_libraries(&dependencies(&old), &dependencies(&new));
     let joined = join(dependencies(&old), &dependencies(&new));
     old["workspace"]["dependencies"] = joined.into();
     // Without the benchmarks.
@@ -235,12 +236,37 @@ fn join_manifests(sources: &Path, binary: &str) {
             // Remove the programs of the old tests, and features that refer to old dependencies.
             old.remove("bin");
             old.remove("features");
+            use_updated_libraries(&mut old, "dependencies", &updated);
+        } else if package.ends_with("cratekeeper-server") {
+            use_updated_libraries(&mut old, "dev-dependencies", &updated);
         }
         let programs = old.get_mut("bin").and_then(Value::as_array_mut);
         for program in programs.into_iter().flatten() {
             program["name"] = binary.into();
         }
         write(&sources.join(manifest), &old);
+    }
+}
+
+/// Returns today's versions of the libraries that the release needs in an incompatible one. Pinned versions may exclude each other.
+fn updated_libraries(old: &Table, new: &Table) -> Table {
+    let mut updated = new.clone();
+    updated.retain(|name, today| {
+        let today = series(&detailed(today));
+        old.get(name).is_some_and(|before| series(&detailed(before)) != today)
+            && today.is_some_and(|it| !it.starts_with('='))
+    });
+    updated
+}
+
+/// Gives the empty tests today's versions. They turn on features of shared libraries, which would otherwise be compiled again with all their users.
+fn use_updated_libraries(manifest: &mut Table, kind: &str, updated: &Table) {
+    let dependencies = manifest[kind].as_table_mut().expect("a table of dependencies");
+    for (name, today) in updated {
+        let mut renamed = detailed(today);
+        renamed.entry("package").or_insert_with(|| name.as_str().into());
+        dependencies.remove(name);
+        dependencies.insert(format!("{name}-today"), renamed.into());
     }
 }
 
