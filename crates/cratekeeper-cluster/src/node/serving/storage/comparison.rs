@@ -19,6 +19,8 @@ use crate::serving::{Comparison, Observation, Probe};
 const ANSWER_TIMEOUT: Duration = READ_TIMEOUT.saturating_add(Duration::from_secs(1));
 /// The same for the voters that a new leader asks. One that is away must not delay the start of a cluster.
 const VOTERS_TIMEOUT: Duration = Duration::from_millis(500);
+/// While the leader has not answered, a follower asks the voters this often. Blob storage may hang only for the leader.
+const VOTERS_INTERVAL: Duration = Duration::from_secs(2);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) async fn keep_comparing(node: &Arc<Node>, member: &JoinedNode) {
@@ -52,7 +54,12 @@ impl Node {
             return Comparison::Same;
         }
         let deadline = Instant::now() + ANSWER_TIMEOUT;
-        match member.network.read_record(leader, &at, deadline).await {
+        let answer = tokio::select! {
+            biased;
+            answer = member.network.read_record(leader, &at, deadline) => answer,
+            () = member.wait_for_agreeing_voter(&ours.1) => return Comparison::Same,
+        };
+        match answer {
             Ok(theirs) if theirs.as_ref() == Some(&ours.1) => {
                 *agreed = Some(ours);
                 Comparison::Same
@@ -63,14 +70,8 @@ impl Node {
                 Ok(_) => Comparison::Different { other: leader },
                 Err(unclear) => unclear,
             },
-            // Other voters answer only if they have found the leader's store to be theirs.
-            Err(why) => {
-                let found = member.records_at_voters().await;
-                if found.iter().any(|(_, theirs)| theirs.as_ref() == Some(&ours.1)) {
-                    return Comparison::Same;
-                }
-                Comparison::Unknown(format!("the leader cannot answer: {why}"))
-            }
+            Err(_) if member.has_agreeing_voter(&ours.1).await => Comparison::Same,
+            Err(why) => Comparison::Unknown(format!("the leader cannot answer: {why}")),
         }
     }
 
@@ -149,6 +150,20 @@ impl Node {
 }
 
 impl JoinedNode {
+    /// Voters answer only if they have found the leader's store to be theirs.
+    async fn has_agreeing_voter(&self, ours: &Bytes) -> bool {
+        self.records_at_voters().await.iter().any(|(_, theirs)| theirs.as_ref() == Some(ours))
+    }
+
+    async fn wait_for_agreeing_voter(&self, ours: &Bytes) {
+        loop {
+            sleep(VOTERS_INTERVAL).await;
+            if self.has_agreeing_voter(ours).await {
+                return;
+            }
+        }
+    }
+
     /// The record of this node, as each other voter finds it.
     async fn records_at_voters(&self) -> Vec<(u64, Option<Bytes>)> {
         let deadline = Instant::now() + VOTERS_TIMEOUT;
@@ -162,6 +177,8 @@ impl JoinedNode {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::OnceLock;
+
     use cratekeeper_state::Database;
 
     use super::*;
@@ -208,6 +225,39 @@ mod tests {
         let reader = Cluster::start(options).await.expect("starts");
         until(|| reader.node.serving().storage.usage != StoreUse::NotCompared).await;
         assert_eq!(reader.node.serving().storage.usage, StoreUse::Shared);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_voter_answers_while_the_store_hangs_for_the_leader() {
+        let place = Place::for_nodes(3);
+        let Records { read, write } = Records::in_memory();
+        // Once this has a list, the leader can read only these records.
+        let readable = Arc::new(OnceLock::<[String; 2]>::new());
+        let hanging = Records {
+            read: Arc::new({
+                let readable = Arc::clone(&readable);
+                move |name| match readable.get() {
+                    Some(names) if !names.contains(&name) => Box::pin(std::future::pending()),
+                    _ => read(name),
+                }
+            }),
+            write,
+        };
+        let leader = Cluster::start(NodeOptions { records: hanging, ..place.options(0) });
+        let (leader, voter) = (leader.await.expect("starts"), place.start(1).await);
+        until(|| {
+            voter.readiness().ready && voter.node.member().is_some_and(|it| it.voters().len() == 2)
+        })
+        .await;
+        readable
+            .get_or_init(|| [&leader, &voter].map(|it| it.node.file.lock().incarnation.clone()));
+
+        let reader = NodeOptions { role: NodeRole::Reader, ..place.options(2) };
+        let reader = Cluster::start(reader).await.expect("starts");
+        until(|| reader.node.member().is_some_and(|it| it.leader().is_some())).await;
+        let began = Instant::now();
+        until(|| reader.node.serving().storage.usage == StoreUse::Shared).await;
+        assert!(began.elapsed() < READ_TIMEOUT - VOTERS_TIMEOUT, "it has waited for the leader");
     }
 
     #[tokio::test(flavor = "multi_thread")]
