@@ -12,8 +12,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
     Issuer, KeyPair, KeyUsagePurpose, SanType,
 };
-use rustls_pki_types::PrivateKeyDer;
-use rustls_pki_types::pem::PemObject;
+use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use time::{Duration, OffsetDateTime};
 
 /// Clocks of other machines may be behind this one's.
@@ -210,11 +209,7 @@ fn params(arguments: &NewArguments, purpose: Purpose) -> anyhow::Result<Certific
 fn authority(files: &Files, days: u16) -> anyhow::Result<(Issuer<'static, KeyPair>, bool)> {
     match (files.authority.exists(), files.authority_key.exists()) {
         (true, true) => {
-            let key: PrivateKeyDer = read_pem(&files.authority_key, "unencrypted private key")?;
-            let certificate = read_pem(&files.authority, "certificate")?;
-            let issuer =
-                KeyPair::try_from(&key).and_then(|key| Issuer::from_ca_cert_der(&certificate, key));
-            let issuer = issuer.with_context(|| {
+            let issuer = read_authority(files).with_context(|| {
                 let (one, two) = (files.authority.display(), files.authority_key.display());
                 format!("cannot read the authority `{one}` and its key `{two}`")
             })?;
@@ -236,13 +231,15 @@ fn authority(files: &Files, days: u16) -> anyhow::Result<(Issuer<'static, KeyPai
     }
 }
 
-/// Returns the first block of its type in a file.
-fn read_pem<T: PemObject>(path: &Path, what: &str) -> anyhow::Result<T> {
-    let read = || -> anyhow::Result<T> {
-        let blocks = PemFile::parse(&fs::read(path)?)?.objects();
-        blocks.into_iter().next().with_context(|| format!("it contains no {what}"))
-    };
-    read().with_context(|| format!("cannot read `{}`", path.display()))
+fn read_authority(files: &Files) -> anyhow::Result<Issuer<'static, KeyPair>> {
+    let keys: Vec<PrivateKeyDer> = PemFile::parse(&fs::read(&files.authority_key)?)?.objects();
+    let key = KeyPair::try_from(keys.first().context("found no unencrypted private key")?)?;
+
+    // During a rotation, the file has two authorities.
+    let public_key = key.public_key_raw();
+    let bundle: Vec<CertificateDer> = PemFile::parse(&fs::read(&files.authority)?)?.objects();
+    let own = bundle.iter().find(|it| it.windows(public_key.len()).any(|part| part == public_key));
+    Ok(Issuer::from_ca_cert_der(own.context("found no certificate that belongs to the key")?, key)?)
 }
 
 fn make_authority(files: &Files, days: u16) -> anyhow::Result<Issuer<'static, KeyPair>> {
@@ -347,7 +344,27 @@ mod tests {
 
         fs::copy(dir.join("ca.pem"), dir.join("ca-key.pem")).unwrap();
         let error = format!("{:#}", issue(&arguments(dir, &["c"], None)).unwrap_err());
-        assert!(error.ends_with("ca-key.pem`: it contains no unencrypted private key"), "{error}");
+        assert!(error.ends_with("found no unencrypted private key"), "{error}");
+    }
+
+    #[test]
+    fn only_the_authority_of_the_key_issues_certificates() {
+        let (ours, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let [own_pem, other_pem] = [&ours, &other].map(|dir| {
+            issue(&arguments(dir.path(), &["a"], None)).unwrap();
+            fs::read_to_string(dir.path().join("ca.pem")).unwrap()
+        });
+        let (dir, ca) = (ours.path(), ours.path().join("ca.pem"));
+
+        fs::write(&ca, &other_pem).unwrap();
+        let error = format!("{:#}", issue(&arguments(dir, &["b"], None)).unwrap_err());
+        assert!(error.ends_with("found no certificate that belongs to the key"), "{error}");
+
+        fs::write(&ca, other_pem + &own_pem).unwrap();
+        issue(&arguments(dir, &["b"], None)).unwrap();
+        let (certificate, key) = (dir.join("b.pem"), dir.join("b-key.pem"));
+        let tls = PeerTls { certificate, key, ca, require_cluster: false };
+        assert_eq!(check_peer_certificate(&tls, "b:8081", None).unwrap().1, Vec::<String>::new());
     }
 
     #[test]
