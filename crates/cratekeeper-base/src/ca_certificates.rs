@@ -19,7 +19,7 @@ pub enum CaFileError {
     Unreadable { file: PathBuf, error: io::Error },
     #[error("cannot read the CA certificates in {}: {error}", file.display())]
     Malformed { file: PathBuf, error: PemError },
-    #[error("{} contains no PEM certificate. Name a file with `-----BEGIN CERTIFICATE-----`", file.display())]
+    #[error("{} contains no PEM certificate. Name a file with `-----BEGIN CERTIFICATE-----`. Convert PKCS #7 with `openssl pkcs7 -print_certs`, and base64 with `base64 -d`", file.display())]
     NoCertificate { file: PathBuf },
     #[error("certificate {number} in {} is incomplete or corrupt. Copy it again", file.display())]
     Corrupt { file: PathBuf, number: usize },

@@ -16,7 +16,7 @@ pub enum PemError {
     #[error("it is not PEM text. Convert it with `openssl`, or save it as UTF-8")]
     Binary,
     #[error(
-        "it has text before a `-----BEGIN`. Remove that text, or start the line with `#` to disable the block"
+        "it has text before a `-----BEGIN`, or has lost its line breaks. Begin each block on a line of its own, or disable it with `#`"
     )]
     TextBeforeBlock,
     #[error("it is encrypted. Remove its password, for example with `openssl pkey`")]

@@ -71,7 +71,7 @@ fn private_key(file: (&Path, &[u8])) -> Result<PrivateKeyDer<'static>, String> {
     match blocks.objects::<PrivateKeyDer<'static>>().into_iter().next() {
         Some(key) => Ok(key),
         None if blocks.has_encrypted_key() => Err(format!("{missing}: {}", PemError::Encrypted)),
-        None => Err(format!("{missing}: no line begins one")),
+        None => Err(format!("{missing}: it has no `PRIVATE KEY` block")),
     }
 }
 
@@ -120,7 +120,7 @@ mod tests {
                 &encrypted,
                 "it is encrypted. Remove its password, for example with `openssl pkey`",
             ),
-            (&certificate, &certificate, "no line begins one"),
+            (&certificate, &certificate, "it has no `PRIVATE KEY` block"),
         ] {
             let error = parse(certificate, key).unwrap_err();
             let (_, why) = error.split_once(": ").unwrap();
