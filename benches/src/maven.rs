@@ -73,7 +73,9 @@ fn verify(project: &Path, mirror: Option<&str>) -> anyhow::Result<f64> {
     let mut remove = Command::new("rm");
     remove.args(["-rf", "repository", "target"]);
     output(remove.current_dir(project))?;
-    let mut build = Command::new("mvn");
+    // `scripts/setup` installs this one if the machine's Maven is too old.
+    let installed = tools()?.join("clients/bin/mvn");
+    let mut build = Command::new(if installed.exists() { installed } else { "mvn".into() });
     build
         .current_dir(project)
         .args(["--batch-mode", "--quiet", "--strict-checksums"])
