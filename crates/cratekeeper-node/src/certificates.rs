@@ -361,7 +361,7 @@ mod tests {
         assert!(error.ends_with("found no certificate that belongs to the key"), "{error}");
 
         fs::write(&ca, other_pem + &own_pem).unwrap();
-        issue(&arguments(dir, &["b"], None)).unwrap();
+        issue(&arguments(dir, &["b"], Some("c1"))).unwrap();
         let (certificate, key) = (dir.join("b.pem"), dir.join("b-key.pem"));
         let tls = PeerTls { certificate, key, ca, require_cluster: false };
         assert_eq!(check_peer_certificate(&tls, "b:8081", None).unwrap().1, Vec::<String>::new());

@@ -57,7 +57,7 @@ impl Node {
         let answer = tokio::select! {
             biased;
             answer = member.network.read_record(leader, &at, deadline) => answer,
-            () = member.wait_for_agreeing_voter(&ours.1) => return Comparison::Same,
+            () = self.wait_for_agreeing_voter(member) => return Comparison::Same,
         };
         match answer {
             Ok(theirs) if theirs.as_ref() == Some(&ours.1) => {
@@ -70,8 +70,23 @@ impl Node {
                 Ok(_) => Comparison::Different { other: leader },
                 Err(unclear) => unclear,
             },
-            Err(_) if member.has_agreeing_voter(&ours.1).await => Comparison::Same,
+            Err(_) if self.has_agreeing_voter(member).await => Comparison::Same,
             Err(why) => Comparison::Unknown(format!("the leader cannot answer: {why}")),
+        }
+    }
+
+    /// Voters answer only if they have found the leader's store to be theirs. This reads the own record again, because it may have changed.
+    async fn has_agreeing_voter(&self, member: &JoinedNode) -> bool {
+        let (ours, found) = tokio::join!(self.own_record(member), member.records_at_voters());
+        ours.is_ok_and(|ours| found.iter().any(|(_, theirs)| theirs.as_ref() == Some(&ours)))
+    }
+
+    async fn wait_for_agreeing_voter(&self, member: &JoinedNode) {
+        loop {
+            sleep(VOTERS_INTERVAL).await;
+            if self.has_agreeing_voter(member).await {
+                return;
+            }
         }
     }
 
@@ -150,20 +165,6 @@ impl Node {
 }
 
 impl JoinedNode {
-    /// Voters answer only if they have found the leader's store to be theirs.
-    async fn has_agreeing_voter(&self, ours: &Bytes) -> bool {
-        self.records_at_voters().await.iter().any(|(_, theirs)| theirs.as_ref() == Some(ours))
-    }
-
-    async fn wait_for_agreeing_voter(&self, ours: &Bytes) {
-        loop {
-            sleep(VOTERS_INTERVAL).await;
-            if self.has_agreeing_voter(ours).await {
-                return;
-            }
-        }
-    }
-
     /// The record of this node, as each other voter finds it.
     async fn records_at_voters(&self) -> Vec<(u64, Option<Bytes>)> {
         let deadline = Instant::now() + VOTERS_TIMEOUT;
