@@ -111,3 +111,40 @@ impl Store {
         Err(StoreError::unavailable(Unclaimed(self.describe())))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::pin::pin;
+
+    use futures::poll;
+    use rustix::fs::{CWD, Mode, mkfifoat};
+
+    use super::*;
+    use crate::layout::CLAIM;
+
+    #[tokio::test]
+    async fn a_share_that_has_hung_may_be_another_copy() {
+        let directory = tempfile::tempdir().unwrap();
+        let store = Store::disk(directory.path().to_owned()).await;
+        store.claim("ours").await.unwrap();
+        store.watch_claim().await.unwrap();
+        store.watch_claim().await.unwrap();
+        assert!(!store.take_replacement());
+
+        // Reading a pipe hangs until the test writes to it.
+        let claim = directory.path().join(CLAIM);
+        fs::remove_file(&claim).unwrap();
+        mkfifoat(CWD, &claim, Mode::RUSR | Mode::WUSR).unwrap();
+        tokio::time::pause();
+        let mut watching = pin!(store.watch_claim());
+        assert!(poll!(&mut watching).is_pending());
+        tokio::time::advance(2 * HANG_MIN).await;
+        assert!(poll!(&mut watching).is_pending());
+
+        tokio::time::resume();
+        std::thread::spawn(move || fs::write(claim, "ours\n"));
+        assert_eq!(watching.await.unwrap().as_deref(), Some("ours"));
+        assert!(store.take_replacement());
+    }
+}
