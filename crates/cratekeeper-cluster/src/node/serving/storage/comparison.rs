@@ -9,18 +9,15 @@ use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
-use super::READ_TIMEOUT;
 use crate::api::StoreUse;
 use crate::condition::Fault;
 use crate::node::{JoinedNode, Node};
 use crate::serving::{Comparison, Observation, Probe};
 
 /// Time limit for the leader, which reads the record in its blob storage.
-const ANSWER_TIMEOUT: Duration = READ_TIMEOUT.saturating_add(Duration::from_secs(1));
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The same for the voters that a new leader asks. One that is away must not delay the start of a cluster.
 const VOTERS_TIMEOUT: Duration = Duration::from_millis(500);
-/// While the leader has not answered, a follower asks the voters this often. Blob storage may hang only for the leader.
-const VOTERS_INTERVAL: Duration = Duration::from_secs(2);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) async fn keep_comparing(node: &Arc<Node>, member: &JoinedNode) {
@@ -54,12 +51,7 @@ impl Node {
             return Comparison::Same;
         }
         let deadline = Instant::now() + ANSWER_TIMEOUT;
-        let answer = tokio::select! {
-            biased;
-            answer = member.network.read_record(leader, &at, deadline) => answer,
-            () = self.wait_for_agreeing_voter(member) => return Comparison::Same,
-        };
-        match answer {
+        match member.network.read_record(leader, &at, deadline).await {
             Ok(theirs) if theirs.as_ref() == Some(&ours.1) => {
                 *agreed = Some(ours);
                 Comparison::Same
@@ -70,22 +62,13 @@ impl Node {
                 Ok(_) => Comparison::Different { other: leader },
                 Err(unclear) => unclear,
             },
-            Err(_) if self.has_agreeing_voter(member).await => Comparison::Same,
-            Err(why) => Comparison::Unknown(format!("the leader cannot answer: {why}")),
-        }
-    }
-
-    /// Voters answer only if they have found the leader's store to be theirs. This reads the own record again, because it may have changed.
-    async fn has_agreeing_voter(&self, member: &JoinedNode) -> bool {
-        let (ours, found) = tokio::join!(self.own_record(member), member.records_at_voters());
-        ours.is_ok_and(|ours| found.iter().any(|(_, theirs)| theirs.as_ref() == Some(&ours)))
-    }
-
-    async fn wait_for_agreeing_voter(&self, member: &JoinedNode) {
-        loop {
-            sleep(VOTERS_INTERVAL).await;
-            if self.has_agreeing_voter(member).await {
-                return;
+            // Other voters answer only if they have found the leader's store to be theirs.
+            Err(why) => {
+                let found = member.records_at_voters().await;
+                if found.iter().any(|(_, theirs)| theirs.as_ref() == Some(&ours.1)) {
+                    return Comparison::Same;
+                }
+                Comparison::Unknown(format!("the leader cannot answer: {why}"))
             }
         }
     }
@@ -178,8 +161,6 @@ impl JoinedNode {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::OnceLock;
-
     use cratekeeper_state::Database;
 
     use super::*;
@@ -226,39 +207,6 @@ mod tests {
         let reader = Cluster::start(options).await.expect("starts");
         until(|| reader.node.serving().storage.usage != StoreUse::NotCompared).await;
         assert_eq!(reader.node.serving().storage.usage, StoreUse::Shared);
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_voter_answers_while_the_store_hangs_for_the_leader() {
-        let place = Place::for_nodes(3);
-        let Records { read, write } = Records::in_memory();
-        // Once this has a list, the leader can read only these records.
-        let readable = Arc::new(OnceLock::<[String; 2]>::new());
-        let hanging = Records {
-            read: Arc::new({
-                let readable = Arc::clone(&readable);
-                move |name| match readable.get() {
-                    Some(names) if !names.contains(&name) => Box::pin(std::future::pending()),
-                    _ => read(name),
-                }
-            }),
-            write,
-        };
-        let leader = Cluster::start(NodeOptions { records: hanging, ..place.options(0) });
-        let (leader, voter) = (leader.await.expect("starts"), place.start(1).await);
-        until(|| {
-            voter.readiness().ready && voter.node.member().is_some_and(|it| it.voters().len() == 2)
-        })
-        .await;
-        readable
-            .get_or_init(|| [&leader, &voter].map(|it| it.node.file.lock().incarnation.clone()));
-
-        let reader = NodeOptions { role: NodeRole::Reader, ..place.options(2) };
-        let reader = Cluster::start(reader).await.expect("starts");
-        until(|| reader.node.member().is_some_and(|it| it.leader().is_some())).await;
-        let began = Instant::now();
-        until(|| reader.node.serving().storage.usage == StoreUse::Shared).await;
-        assert!(began.elapsed() < READ_TIMEOUT - VOTERS_TIMEOUT, "it has waited for the leader");
     }
 
     #[tokio::test(flavor = "multi_thread")]
