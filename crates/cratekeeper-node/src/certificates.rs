@@ -232,12 +232,16 @@ fn authority(files: &Files, days: u16) -> anyhow::Result<(Issuer<'static, KeyPai
 }
 
 fn read_authority(files: &Files) -> anyhow::Result<Issuer<'static, KeyPair>> {
-    let keys: Vec<PrivateKeyDer> = PemFile::parse(&fs::read(&files.authority_key)?)?.objects();
+    let parse = |path: &Path| {
+        let read = || anyhow::Ok(PemFile::parse(&fs::read(path)?)?);
+        read().with_context(|| format!("cannot use `{}`", path.display()))
+    };
+    let keys: Vec<PrivateKeyDer> = parse(&files.authority_key)?.objects();
     let key = KeyPair::try_from(keys.first().context("found no unencrypted private key")?)?;
 
     // During a rotation, the file has two authorities.
     let public_key = key.public_key_raw();
-    let bundle: Vec<CertificateDer> = PemFile::parse(&fs::read(&files.authority)?)?.objects();
+    let bundle: Vec<CertificateDer> = parse(&files.authority)?.objects();
     let own = bundle.iter().find(|it| it.windows(public_key.len()).any(|part| part == public_key));
     Ok(Issuer::from_ca_cert_der(own.context("found no certificate that belongs to the key")?, key)?)
 }
