@@ -1,7 +1,7 @@
 //! Builds the previous release from this repository's history, for tests in which both releases run together.
 //!
 //! The old sources stay unchanged, but the old manifests are merged with today's. Thus libraries have the same version and features as in the
-//! build of the tests, and are not compiled a second time. Only those that the release pins, such as openraft, keep their old version.
+//! build of the tests, and are not compiled a second time. Only those that the release pins, or needs in an incompatible version, keep their old one.
 //! [`shipped_release`] keeps all of them.
 
 use std::fs;
