@@ -28,7 +28,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     Detector {
         name: "a file that an older release has stored",
         scenario: |stage| incomplete_rows(stage).boxed_local(),
-        mutations: &[("decision-from-incomplete-rows", "sample-1.0.txt")],
+        mutations: &[("decision-from-incomplete-rows", "there is no Maven artifact")],
     },
     Detector {
         name: "old and incomplete documents of npm",
