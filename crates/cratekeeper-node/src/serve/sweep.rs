@@ -29,7 +29,7 @@ use futures::future::BoxFuture;
 /// How often a node checks whether a sweep can begin.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Never returns. Objects stay for `restorable` after their last use.
+/// Never returns. An object without a name stays for at least `restorable`.
 pub(super) async fn keep_sweeping(
     cluster: Cluster,
     store: Store,
